@@ -48,6 +48,19 @@ public enum Cordwood_V1_AccessService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "PreviewAccessRules" metadata.
+        public enum PreviewAccessRules: Sendable {
+            /// Request type for "PreviewAccessRules".
+            public typealias Input = Cordwood_V1_PreviewAccessRulesRequest
+            /// Response type for "PreviewAccessRules".
+            public typealias Output = Cordwood_V1_PreviewAccessRulesResponse
+            /// Descriptor for "PreviewAccessRules".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.AccessService"),
+                method: "PreviewAccessRules",
+                type: .unary
+            )
+        }
         /// Namespace for "RemoveAccessRules" metadata.
         public enum RemoveAccessRules: Sendable {
             /// Request type for "RemoveAccessRules".
@@ -208,6 +221,7 @@ public enum Cordwood_V1_AccessService: Sendable {
         public static let descriptors: [GRPCCore.MethodDescriptor] = [
             ListAccessRules.descriptor,
             AddAccessRules.descriptor,
+            PreviewAccessRules.descriptor,
             RemoveAccessRules.descriptor,
             CheckAccess.descriptor,
             SetAccessMode.descriptor,
@@ -286,6 +300,24 @@ extension Cordwood_V1_AccessService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_AddAccessRulesRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AddAccessRulesResponse>
+
+        /// Handle the "PreviewAccessRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Fails for rules that `AddAccessRules` would refuse, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_PreviewAccessRulesRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_PreviewAccessRulesResponse` messages.
+        func previewAccessRules(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_PreviewAccessRulesRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PreviewAccessRulesResponse>
 
         /// Handle the "RemoveAccessRules" method.
         ///
@@ -554,6 +586,24 @@ extension Cordwood_V1_AccessService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AddAccessRulesResponse>
 
+        /// Handle the "PreviewAccessRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Fails for rules that `AddAccessRules` would refuse, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewAccessRulesRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_PreviewAccessRulesResponse` message.
+        func previewAccessRules(
+            request: GRPCCore.ServerRequest<Cordwood_V1_PreviewAccessRulesRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PreviewAccessRulesResponse>
+
         /// Handle the "RemoveAccessRules" method.
         ///
         /// > Source IDL Documentation:
@@ -819,6 +869,24 @@ extension Cordwood_V1_AccessService {
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_AddAccessRulesResponse
 
+        /// Handle the "PreviewAccessRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Fails for rules that `AddAccessRules` would refuse, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_PreviewAccessRulesRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_PreviewAccessRulesResponse` to respond with.
+        func previewAccessRules(
+            request: Cordwood_V1_PreviewAccessRulesRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_PreviewAccessRulesResponse
+
         /// Handle the "RemoveAccessRules" method.
         ///
         /// > Source IDL Documentation:
@@ -1065,6 +1133,17 @@ extension Cordwood_V1_AccessService.StreamingServiceProtocol {
             }
         )
         router.registerHandler(
+            forMethod: Cordwood_V1_AccessService.Method.PreviewAccessRules.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PreviewAccessRulesRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PreviewAccessRulesResponse>(),
+            handler: { request, context in
+                try await self.previewAccessRules(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
             forMethod: Cordwood_V1_AccessService.Method.RemoveAccessRules.descriptor,
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_RemoveAccessRulesRequest>(),
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_RemoveAccessRulesResponse>(),
@@ -1218,6 +1297,17 @@ extension Cordwood_V1_AccessService.ServiceProtocol {
         context: GRPCCore.ServerContext
     ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_AddAccessRulesResponse> {
         let response = try await self.addAccessRules(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
+    public func previewAccessRules(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_PreviewAccessRulesRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_PreviewAccessRulesResponse> {
+        let response = try await self.previewAccessRules(
             request: GRPCCore.ServerRequest(stream: request),
             context: context
         )
@@ -1379,6 +1469,19 @@ extension Cordwood_V1_AccessService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_AddAccessRulesResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_AddAccessRulesResponse>(
             message: try await self.addAccessRules(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func previewAccessRules(
+        request: GRPCCore.ServerRequest<Cordwood_V1_PreviewAccessRulesRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_PreviewAccessRulesResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_PreviewAccessRulesResponse>(
+            message: try await self.previewAccessRules(
                 request: request.message,
                 context: context
             ),
@@ -1601,6 +1704,29 @@ extension Cordwood_V1_AccessService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_AddAccessRulesResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_AddAccessRulesResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "PreviewAccessRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Fails for rules that `AddAccessRules` would refuse, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewAccessRulesRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PreviewAccessRulesRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PreviewAccessRulesResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func previewAccessRules<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PreviewAccessRulesRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PreviewAccessRulesRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PreviewAccessRulesResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewAccessRulesResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "RemoveAccessRules" method.
@@ -1963,6 +2089,40 @@ extension Cordwood_V1_AccessService {
             try await self.client.unary(
                 request: request,
                 descriptor: Cordwood_V1_AccessService.Method.AddAccessRules.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "PreviewAccessRules" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Fails for rules that `AddAccessRules` would refuse, and changes nothing. Needs the same right.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_PreviewAccessRulesRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_PreviewAccessRulesRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_PreviewAccessRulesResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func previewAccessRules<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_PreviewAccessRulesRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_PreviewAccessRulesRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_PreviewAccessRulesResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewAccessRulesResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_AccessService.Method.PreviewAccessRules.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -2442,6 +2602,35 @@ extension Cordwood_V1_AccessService.ClientProtocol {
         )
     }
 
+    /// Call the "PreviewAccessRules" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Fails for rules that `AddAccessRules` would refuse, and changes nothing. Needs the same right.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_PreviewAccessRulesRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func previewAccessRules<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_PreviewAccessRulesRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewAccessRulesResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.previewAccessRules(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_PreviewAccessRulesRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_PreviewAccessRulesResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "RemoveAccessRules" method.
     ///
     /// > Source IDL Documentation:
@@ -2861,6 +3050,39 @@ extension Cordwood_V1_AccessService.ClientProtocol {
         )
     }
 
+    /// Call the "PreviewAccessRules" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Fails for rules that `AddAccessRules` would refuse, and changes nothing. Needs the same right.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func previewAccessRules<Result>(
+        _ message: Cordwood_V1_PreviewAccessRulesRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_PreviewAccessRulesResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_PreviewAccessRulesRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.previewAccessRules(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "RemoveAccessRules" method.
     ///
     /// > Source IDL Documentation:
@@ -3269,6 +3491,11 @@ extension Cordwood_V1_ListAccessRulesRequest: UnaryRequest {
 extension Cordwood_V1_AddAccessRulesRequest: UnaryRequest {
     package typealias Response = Cordwood_V1_AddAccessRulesResponse
     package static let method = Cordwood_V1_AccessService.Method.AddAccessRules.descriptor
+}
+
+extension Cordwood_V1_PreviewAccessRulesRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_PreviewAccessRulesResponse
+    package static let method = Cordwood_V1_AccessService.Method.PreviewAccessRules.descriptor
 }
 
 extension Cordwood_V1_RemoveAccessRulesRequest: UnaryRequest {

@@ -164,6 +164,34 @@ public nonisolated struct Cordwood_V1_AddAccessRulesResponse: Sendable {
   public init() {}
 }
 
+/// The access rules to check.
+public nonisolated struct Cordwood_V1_PreviewAccessRulesRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// At most 15,000 rules.
+  public var rules: [Cordwood_V1_AccessRule] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The result of a check of access rules.
+public nonisolated struct Cordwood_V1_PreviewAccessRulesResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The problems that `AddAccessRules` would report. At most 100.
+  public var warnings: [String] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
 /// The access rules to remove.
 public nonisolated struct Cordwood_V1_RemoveAccessRulesRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -284,6 +312,13 @@ public nonisolated struct Cordwood_V1_DescribeCallerResponse: Sendable {
 
   /// The groups of its token, with the issuer's prefix and without "Group:".
   public var groups: [String] = []
+
+  /// The IP address that access rules match. Empty from servers of earlier releases.
+  public var host: String = String()
+
+  /// Whether no rules apply to the caller: it is in `auth.admins`, or uses the local socket. False
+  /// from servers of earlier releases.
+  public var isAdministrator: Bool = false
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -904,6 +939,66 @@ nonisolated extension Cordwood_V1_AddAccessRulesResponse: SwiftProtobuf.Message,
   }
 }
 
+nonisolated extension Cordwood_V1_PreviewAccessRulesRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PreviewAccessRulesRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}rules\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedMessageField(value: &self.rules) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.rules.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.rules, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PreviewAccessRulesRequest, rhs: Cordwood_V1_PreviewAccessRulesRequest) -> Bool {
+    if lhs.rules != rhs.rules {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_PreviewAccessRulesResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".PreviewAccessRulesResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}warnings\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.warnings.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 1)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_PreviewAccessRulesResponse, rhs: Cordwood_V1_PreviewAccessRulesResponse) -> Bool {
+    if lhs.warnings != rhs.warnings {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension Cordwood_V1_RemoveAccessRulesRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".RemoveAccessRulesRequest"
   public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}filter\0")
@@ -1088,7 +1183,7 @@ nonisolated extension Cordwood_V1_DescribeCallerRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Cordwood_V1_DescribeCallerResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".DescribeCallerResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}principal\0\u{1}proof\0\u{1}groups\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}principal\0\u{1}proof\0\u{1}groups\0\u{2}\u{7f}\u{1}host\0\u{3}is_administrator\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1099,6 +1194,8 @@ nonisolated extension Cordwood_V1_DescribeCallerResponse: SwiftProtobuf.Message,
       case 1: try { try decoder.decodeSingularStringField(value: &self.principal) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.proof) }()
       case 3: try { try decoder.decodeRepeatedStringField(value: &self.groups) }()
+      case 130: try { try decoder.decodeSingularStringField(value: &self.host) }()
+      case 131: try { try decoder.decodeSingularBoolField(value: &self.isAdministrator) }()
       default: break
       }
     }
@@ -1114,6 +1211,12 @@ nonisolated extension Cordwood_V1_DescribeCallerResponse: SwiftProtobuf.Message,
     if !self.groups.isEmpty {
       try visitor.visitRepeatedStringField(value: self.groups, fieldNumber: 3)
     }
+    if !self.host.isEmpty {
+      try visitor.visitSingularStringField(value: self.host, fieldNumber: 130)
+    }
+    if self.isAdministrator != false {
+      try visitor.visitSingularBoolField(value: self.isAdministrator, fieldNumber: 131)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1121,6 +1224,8 @@ nonisolated extension Cordwood_V1_DescribeCallerResponse: SwiftProtobuf.Message,
     if lhs.principal != rhs.principal {return false}
     if lhs.proof != rhs.proof {return false}
     if lhs.groups != rhs.groups {return false}
+    if lhs.host != rhs.host {return false}
+    if lhs.isAdministrator != rhs.isAdministrator {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

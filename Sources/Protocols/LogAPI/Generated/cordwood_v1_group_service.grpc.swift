@@ -87,6 +87,19 @@ public enum Cordwood_V1_GroupService: Sendable {
                 type: .unary
             )
         }
+        /// Namespace for "ListConfiguredGroups" metadata.
+        public enum ListConfiguredGroups: Sendable {
+            /// Request type for "ListConfiguredGroups".
+            public typealias Input = Cordwood_V1_ListConfiguredGroupsRequest
+            /// Response type for "ListConfiguredGroups".
+            public typealias Output = Cordwood_V1_ListConfiguredGroupsResponse
+            /// Descriptor for "ListConfiguredGroups".
+            public static let descriptor = GRPCCore.MethodDescriptor(
+                service: GRPCCore.ServiceDescriptor(fullyQualifiedService: "cordwood.v1.GroupService"),
+                method: "ListConfiguredGroups",
+                type: .unary
+            )
+        }
         /// Namespace for "GetGroupSettings" metadata.
         public enum GetGroupSettings: Sendable {
             /// Request type for "GetGroupSettings".
@@ -159,6 +172,7 @@ public enum Cordwood_V1_GroupService: Sendable {
             ResetOffsets.descriptor,
             DeleteOffsets.descriptor,
             DeleteGroup.descriptor,
+            ListConfiguredGroups.descriptor,
             GetGroupSettings.descriptor,
             ConfigureGroup.descriptor,
             Heartbeat.descriptor,
@@ -286,6 +300,24 @@ extension Cordwood_V1_GroupService {
             request: GRPCCore.StreamingServerRequest<Cordwood_V1_DeleteGroupRequest>,
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_DeleteGroupResponse>
+
+        /// Handle the "ListConfiguredGroups" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the groups that have settings of their own, whether or not they exist.
+        ///
+        /// - Parameters:
+        ///   - request: A streaming request of `Cordwood_V1_ListConfiguredGroupsRequest` messages.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A streaming response of `Cordwood_V1_ListConfiguredGroupsResponse` messages.
+        func listConfiguredGroups(
+            request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListConfiguredGroupsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListConfiguredGroupsResponse>
 
         /// Handle the "GetGroupSettings" method.
         ///
@@ -485,6 +517,24 @@ extension Cordwood_V1_GroupService {
             context: GRPCCore.ServerContext
         ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DeleteGroupResponse>
 
+        /// Handle the "ListConfiguredGroups" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the groups that have settings of their own, whether or not they exist.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListConfiguredGroupsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A response containing a single `Cordwood_V1_ListConfiguredGroupsResponse` message.
+        func listConfiguredGroups(
+            request: GRPCCore.ServerRequest<Cordwood_V1_ListConfiguredGroupsRequest>,
+            context: GRPCCore.ServerContext
+        ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListConfiguredGroupsResponse>
+
         /// Handle the "GetGroupSettings" method.
         ///
         /// > Source IDL Documentation:
@@ -681,6 +731,24 @@ extension Cordwood_V1_GroupService {
             context: GRPCCore.ServerContext
         ) async throws -> Cordwood_V1_DeleteGroupResponse
 
+        /// Handle the "ListConfiguredGroups" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the groups that have settings of their own, whether or not they exist.
+        ///
+        /// - Parameters:
+        ///   - request: A `Cordwood_V1_ListConfiguredGroupsRequest` message.
+        ///   - context: Context providing information about the RPC.
+        /// - Throws: Any error which occurred during the processing of the request. Thrown errors
+        ///     of type `RPCError` are mapped to appropriate statuses. All other errors are converted
+        ///     to an internal error.
+        /// - Returns: A `Cordwood_V1_ListConfiguredGroupsResponse` to respond with.
+        func listConfiguredGroups(
+            request: Cordwood_V1_ListConfiguredGroupsRequest,
+            context: GRPCCore.ServerContext
+        ) async throws -> Cordwood_V1_ListConfiguredGroupsResponse
+
         /// Handle the "GetGroupSettings" method.
         ///
         /// > Source IDL Documentation:
@@ -836,6 +904,17 @@ extension Cordwood_V1_GroupService.StreamingServiceProtocol {
             }
         )
         router.registerHandler(
+            forMethod: Cordwood_V1_GroupService.Method.ListConfiguredGroups.descriptor,
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListConfiguredGroupsRequest>(),
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListConfiguredGroupsResponse>(),
+            handler: { request, context in
+                try await self.listConfiguredGroups(
+                    request: request,
+                    context: context
+                )
+            }
+        )
+        router.registerHandler(
             forMethod: Cordwood_V1_GroupService.Method.GetGroupSettings.descriptor,
             deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_GetGroupSettingsRequest>(),
             serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_GetGroupSettingsResponse>(),
@@ -951,6 +1030,17 @@ extension Cordwood_V1_GroupService.ServiceProtocol {
         return GRPCCore.StreamingServerResponse(single: response)
     }
 
+    public func listConfiguredGroups(
+        request: GRPCCore.StreamingServerRequest<Cordwood_V1_ListConfiguredGroupsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.StreamingServerResponse<Cordwood_V1_ListConfiguredGroupsResponse> {
+        let response = try await self.listConfiguredGroups(
+            request: GRPCCore.ServerRequest(stream: request),
+            context: context
+        )
+        return GRPCCore.StreamingServerResponse(single: response)
+    }
+
     public func getGroupSettings(
         request: GRPCCore.StreamingServerRequest<Cordwood_V1_GetGroupSettingsRequest>,
         context: GRPCCore.ServerContext
@@ -1057,6 +1147,19 @@ extension Cordwood_V1_GroupService.SimpleServiceProtocol {
     ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_DeleteGroupResponse> {
         return GRPCCore.ServerResponse<Cordwood_V1_DeleteGroupResponse>(
             message: try await self.deleteGroup(
+                request: request.message,
+                context: context
+            ),
+            metadata: [:]
+        )
+    }
+
+    public func listConfiguredGroups(
+        request: GRPCCore.ServerRequest<Cordwood_V1_ListConfiguredGroupsRequest>,
+        context: GRPCCore.ServerContext
+    ) async throws -> GRPCCore.ServerResponse<Cordwood_V1_ListConfiguredGroupsResponse> {
+        return GRPCCore.ServerResponse<Cordwood_V1_ListConfiguredGroupsResponse>(
+            message: try await self.listConfiguredGroups(
                 request: request.message,
                 context: context
             ),
@@ -1263,6 +1366,29 @@ extension Cordwood_V1_GroupService {
             deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_DeleteGroupResponse>,
             options: GRPCCore.CallOptions,
             onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_DeleteGroupResponse>) async throws -> Result
+        ) async throws -> Result where Result: Sendable
+
+        /// Call the "ListConfiguredGroups" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the groups that have settings of their own, whether or not they exist.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListConfiguredGroupsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListConfiguredGroupsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListConfiguredGroupsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        func listConfiguredGroups<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListConfiguredGroupsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListConfiguredGroupsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListConfiguredGroupsResponse>,
+            options: GRPCCore.CallOptions,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListConfiguredGroupsResponse>) async throws -> Result
         ) async throws -> Result where Result: Sendable
 
         /// Call the "GetGroupSettings" method.
@@ -1569,6 +1695,40 @@ extension Cordwood_V1_GroupService {
             try await self.client.unary(
                 request: request,
                 descriptor: Cordwood_V1_GroupService.Method.DeleteGroup.descriptor,
+                serializer: serializer,
+                deserializer: deserializer,
+                options: options,
+                onResponse: handleResponse
+            )
+        }
+
+        /// Call the "ListConfiguredGroups" method.
+        ///
+        /// > Source IDL Documentation:
+        /// >
+        /// > Lists the groups that have settings of their own, whether or not they exist.
+        ///
+        /// - Parameters:
+        ///   - request: A request containing a single `Cordwood_V1_ListConfiguredGroupsRequest` message.
+        ///   - serializer: A serializer for `Cordwood_V1_ListConfiguredGroupsRequest` messages.
+        ///   - deserializer: A deserializer for `Cordwood_V1_ListConfiguredGroupsResponse` messages.
+        ///   - options: Options to apply to this RPC.
+        ///   - handleResponse: A closure which handles the response and returns its result to
+        ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+        ///       already finished.
+        /// - Returns: The result of `handleResponse`.
+        public func listConfiguredGroups<Result>(
+            request: GRPCCore.ClientRequest<Cordwood_V1_ListConfiguredGroupsRequest>,
+            serializer: some GRPCCore.MessageSerializer<Cordwood_V1_ListConfiguredGroupsRequest>,
+            deserializer: some GRPCCore.MessageDeserializer<Cordwood_V1_ListConfiguredGroupsResponse>,
+            options: GRPCCore.CallOptions = .defaults,
+            onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListConfiguredGroupsResponse>) async throws -> Result = { response in
+                try response.message
+            }
+        ) async throws -> Result where Result: Sendable {
+            try await self.client.unary(
+                request: request,
+                descriptor: Cordwood_V1_GroupService.Method.ListConfiguredGroups.descriptor,
                 serializer: serializer,
                 deserializer: deserializer,
                 options: options,
@@ -1897,6 +2057,35 @@ extension Cordwood_V1_GroupService.ClientProtocol {
         )
     }
 
+    /// Call the "ListConfiguredGroups" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Lists the groups that have settings of their own, whether or not they exist.
+    ///
+    /// - Parameters:
+    ///   - request: A request containing a single `Cordwood_V1_ListConfiguredGroupsRequest` message.
+    ///   - options: Options to apply to this RPC.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listConfiguredGroups<Result>(
+        request: GRPCCore.ClientRequest<Cordwood_V1_ListConfiguredGroupsRequest>,
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListConfiguredGroupsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        try await self.listConfiguredGroups(
+            request: request,
+            serializer: GRPCProtobuf.ProtobufSerializer<Cordwood_V1_ListConfiguredGroupsRequest>(),
+            deserializer: GRPCProtobuf.ProtobufDeserializer<Cordwood_V1_ListConfiguredGroupsResponse>(),
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "GetGroupSettings" method.
     ///
     /// > Source IDL Documentation:
@@ -2212,6 +2401,39 @@ extension Cordwood_V1_GroupService.ClientProtocol {
         )
     }
 
+    /// Call the "ListConfiguredGroups" method.
+    ///
+    /// > Source IDL Documentation:
+    /// >
+    /// > Lists the groups that have settings of their own, whether or not they exist.
+    ///
+    /// - Parameters:
+    ///   - message: request message to send.
+    ///   - metadata: Additional metadata to send, defaults to empty.
+    ///   - options: Options to apply to this RPC, defaults to `.defaults`.
+    ///   - handleResponse: A closure which handles the response and returns its result to
+    ///       the caller. Returning from the closure will cancel the RPC if it hasn't
+    ///       already finished.
+    /// - Returns: The result of `handleResponse`.
+    public func listConfiguredGroups<Result>(
+        _ message: Cordwood_V1_ListConfiguredGroupsRequest,
+        metadata: GRPCCore.Metadata = [:],
+        options: GRPCCore.CallOptions = .defaults,
+        onResponse handleResponse: @Sendable @escaping (GRPCCore.ClientResponse<Cordwood_V1_ListConfiguredGroupsResponse>) async throws -> Result = { response in
+            try response.message
+        }
+    ) async throws -> Result where Result: Sendable {
+        let request = GRPCCore.ClientRequest<Cordwood_V1_ListConfiguredGroupsRequest>(
+            message: message,
+            metadata: metadata
+        )
+        return try await self.listConfiguredGroups(
+            request: request,
+            options: options,
+            onResponse: handleResponse
+        )
+    }
+
     /// Call the "GetGroupSettings" method.
     ///
     /// > Source IDL Documentation:
@@ -2404,6 +2626,11 @@ extension Cordwood_V1_DeleteOffsetsRequest: UnaryRequest {
 extension Cordwood_V1_DeleteGroupRequest: UnaryRequest {
     package typealias Response = Cordwood_V1_DeleteGroupResponse
     package static let method = Cordwood_V1_GroupService.Method.DeleteGroup.descriptor
+}
+
+extension Cordwood_V1_ListConfiguredGroupsRequest: UnaryRequest {
+    package typealias Response = Cordwood_V1_ListConfiguredGroupsResponse
+    package static let method = Cordwood_V1_GroupService.Method.ListConfiguredGroups.descriptor
 }
 
 extension Cordwood_V1_GetGroupSettingsRequest: UnaryRequest {

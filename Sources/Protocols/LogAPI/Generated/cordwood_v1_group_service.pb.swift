@@ -609,6 +609,34 @@ public nonisolated struct Cordwood_V1_DeleteGroupResponse: Sendable {
   public init() {}
 }
 
+/// A request for the groups with settings of their own.
+public nonisolated struct Cordwood_V1_ListConfiguredGroupsRequest: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// The groups with settings of their own.
+public nonisolated struct Cordwood_V1_ListConfiguredGroupsResponse: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The names of the groups whose settings the caller may describe, sorted.
+  public var groups: [String] = []
+
+  /// The beginning that this server requires of the name of a dead-letter topic.
+  public var deadLetterPrefix: String = String()
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
 /// The group whose settings to return.
 public nonisolated struct Cordwood_V1_GetGroupSettingsRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -1691,6 +1719,60 @@ nonisolated extension Cordwood_V1_DeleteGroupResponse: SwiftProtobuf.Message, Sw
   }
 
   public static func ==(lhs: Cordwood_V1_DeleteGroupResponse, rhs: Cordwood_V1_DeleteGroupResponse) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ListConfiguredGroupsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ListConfiguredGroupsRequest"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap()
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ListConfiguredGroupsRequest, rhs: Cordwood_V1_ListConfiguredGroupsRequest) -> Bool {
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_ListConfiguredGroupsResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".ListConfiguredGroupsResponse"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}groups\0\u{3}dead_letter_prefix\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeRepeatedStringField(value: &self.groups) }()
+      case 2: try { try decoder.decodeSingularStringField(value: &self.deadLetterPrefix) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.groups.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.groups, fieldNumber: 1)
+    }
+    if !self.deadLetterPrefix.isEmpty {
+      try visitor.visitSingularStringField(value: self.deadLetterPrefix, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_ListConfiguredGroupsResponse, rhs: Cordwood_V1_ListConfiguredGroupsResponse) -> Bool {
+    if lhs.groups != rhs.groups {return false}
+    if lhs.deadLetterPrefix != rhs.deadLetterPrefix {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -42,6 +42,17 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
         return message
     }
 
+    private static func rules(
+        _ messages: [Cordwood_V1_AccessRule], in scope: RequestScope
+    ) throws(Fault) -> [AccessRule] {
+        try messages.map { message throws(Fault) in
+            var rule = try message.rule()
+            rule.isForGroup = Principal.namesGroup(rule.principal)
+            rule.principal = scope.principalName(rule.principal)
+            return rule
+        }
+    }
+
     func listAccessRules(
         request: ServerRequest<Cordwood_V1_ListAccessRulesRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_ListAccessRulesResponse> {
@@ -73,14 +84,25 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
             let scope = serviceContext.scope(of: request.metadata, context)
             let (admin, rules) = try authorize(.alter, in: scope, AuditChange.addRules) {
                 () throws(Fault) -> [AccessRule] in
-                try request.message.rules.map { message throws(Fault) in
-                    var rule = try message.rule()
-                    rule.isForGroup = Principal.namesGroup(rule.principal)
-                    rule.principal = scope.principalName(rule.principal)
-                    return rule
-                }
+                try Self.rules(request.message.rules, in: scope)
             }
             try await admin.addAccessRules(rules)
+            let review = admin.ruleReview(topics: scope.topics.map(\.name))
+            return .with { $0.warnings = review.warnings(for: rules) }
+        }
+    }
+
+    func previewAccessRules(
+        request: ServerRequest<Cordwood_V1_PreviewAccessRulesRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_PreviewAccessRulesResponse> {
+        try await answer {
+            let scope = serviceContext.scope(of: request.metadata, context)
+            let change = { (rules: [AccessRule]) in AuditChange.addRules(rules).dryRun(true) }
+            let (admin, rules) = try authorize(.alter, in: scope, change) {
+                () throws(Fault) -> [AccessRule] in
+                try Self.rules(request.message.rules, in: scope)
+            }
+            try admin.checkNewRules(rules)
             let review = admin.ruleReview(topics: scope.topics.map(\.name))
             return .with { $0.warnings = review.warnings(for: rules) }
         }
@@ -172,6 +194,8 @@ struct AccessServiceProvider: Cordwood_V1_AccessService.ServiceProtocol {
                 $0.principal = scope.caller.principal.name
                 $0.proof = "\(scope.caller.principal.proof)"
                 $0.groups = scope.caller.principal.groups
+                $0.host = scope.caller.host
+                $0.isAdministrator = scope.isAdministrator
             }
         }
     }

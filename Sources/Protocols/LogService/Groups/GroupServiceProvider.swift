@@ -66,6 +66,19 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
             of: request.message.group, for: .delete, request, context, delete)
     }
 
+    func listConfiguredGroups(
+        request: ServerRequest<Cordwood_V1_ListConfiguredGroupsRequest>, context: ServerContext
+    ) async throws -> ServerResponse<Cordwood_V1_ListConfiguredGroupsResponse> {
+        let scope = serviceContext.scope(of: request.metadata, context)
+        return try await answer {
+            try scope.requirePrincipal()
+            return .with {
+                $0.groups = scope.configuredGroups
+                $0.deadLetterPrefix = scope.deadLetterPrefix
+            }
+        }
+    }
+
     func getGroupSettings(
         request: ServerRequest<Cordwood_V1_GetGroupSettingsRequest>, context: ServerContext
     ) async throws -> ServerResponse<Cordwood_V1_GetGroupSettingsResponse> {

@@ -48,6 +48,11 @@ public struct RequestScope: Sendable {
     /// Whether the access rules decide.
     public var accessMode: AccessRules.Mode { broker.accessRules.mode }
 
+    /// Whether no access rules apply to the caller.
+    package var isAdministrator: Bool {
+        broker.accessRules.administrators.contains(caller.principal)
+    }
+
     /// Whether the other servers understand the groups of a caller.
     package var forwardsGroups: Bool { broker.featureLevel >= ClusterState.groupRulesLevel }
 

@@ -70,6 +70,12 @@ public struct AccessAdmin: Sendable {
     /// - Throws: ``Faults/ErrorCode/invalidArgument`` for a rule that could never apply, and if the
     ///   cluster would have too many. Nothing is added then, or the first thousands.
     public func addAccessRules(_ rules: [AccessRule]) async throws(Fault) {
+        try checkNewRules(rules)
+        try await commit(Self.parts(of: rules).map { .addRules($0) })
+    }
+
+    /// Throws ``Faults/ErrorCode/invalidArgument`` for rules that this server would not add.
+    package func checkNewRules(_ rules: [AccessRule]) throws(Fault) {
         try checkRulesAreKept()
         guard rules.count <= AccessState.rulesMax else {
             throw Fault(
@@ -80,7 +86,6 @@ public struct AccessAdmin: Sendable {
             try rule.check()
             try review.check(rule)
         }
-        try await commit(Self.parts(of: rules).map { .addRules($0) })
     }
 
     /// Removes the access rules that filters select.

@@ -25,6 +25,9 @@ extension RequestScope {
         }
     }
 
+    /// The beginning of the names of dead-letter topics.
+    package var deadLetterPrefix: String { broker.settings.deadLetterPrefix }
+
     /// The value of a setting in groups that do not override it.
     package func groupDefault(_ key: GroupConfigKey) -> String {
         switch key {
@@ -50,7 +53,7 @@ extension RequestScope {
         if let topic = change.deadLetterTopic { try require(.write, on: Resource(.topic, topic)) }
         try await broker.control.request {
             $0.groups.configure(
-                change, defaults: groupDefault, deadLetterPrefix: broker.settings.deadLetterPrefix,
+                change, defaults: groupDefault, deadLetterPrefix: deadLetterPrefix,
                 validateOnly: validateOnly, then: $1)
         }
         if !validateOnly { await broker.control.awaitEffect() }

@@ -146,6 +146,8 @@ struct RightsTests {
                 })
         case "cordwood.v1.GroupService/DeleteOffsets":
             .group(.delete, Cordwood_V1_DeleteOffsetsRequest.with { $0.group = group })
+        case "cordwood.v1.GroupService/ListConfiguredGroups":
+            Row(request: Cordwood_V1_ListConfiguredGroupsRequest(), refusal: .unauthenticated)
         case "cordwood.v1.GroupService/GetGroupSettings":
             .group(.describeConfigs, Cordwood_V1_GetGroupSettingsRequest.with { $0.group = group })
         case "cordwood.v1.GroupService/ConfigureGroup":
@@ -190,6 +192,8 @@ struct RightsTests {
             .cluster(.describe, Cordwood_V1_ListUsersRequest())
         case "cordwood.v1.AccessService/AddAccessRules":
             .cluster(.alter, Cordwood_V1_AddAccessRulesRequest())
+        case "cordwood.v1.AccessService/PreviewAccessRules":
+            .cluster(.alter, Cordwood_V1_PreviewAccessRulesRequest())
         case "cordwood.v1.AccessService/RemoveAccessRules":
             .cluster(.alter, Cordwood_V1_RemoveAccessRulesRequest())
         case "cordwood.v1.AccessService/SetAccessMode":
