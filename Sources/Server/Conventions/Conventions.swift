@@ -4,6 +4,6 @@
 //
 //     Agent ─────▶ Conventions ◀───── Commands
 //
-// `SettingsFile` reads the YAML of `cordwood.yaml` and `client.yaml`. `SettingText` parses sizes and
-// durations, and `ListenAddress` addresses. `LocalSocket` is the administrator's socket in a data
-// directory.
+// `SettingsFile` reads the YAML of `cordwood.yaml` and `client.yaml`, and `SettingsTree` that of
+// `cordwood apply`. `SettingText` parses sizes and durations, and `ListenAddress` addresses.
+// `LocalSocket` is the administrator's socket in a data directory.

@@ -45,20 +45,27 @@ public struct SettingsFile {
                 "\(path):\(first.line): expected YAML, but found a line of the form key=value",
                 hint: "Write each setting as key: value.")
         }
+        guard let mapping = try Self.parse(text, path: path) else { return }
+        try collect(mapping, under: "")
+    }
+
+    /// Parses the text of a file; `nil` if it has only comments.
+    static func parse(_ text: String, path: String) throws(Fault) -> Yams.Node.Mapping? {
+        let root: Yams.Node?
         do {
-            guard let root = try Yams.compose(yaml: text) else { return }
-            guard case .mapping(let mapping) = root else {
-                throw Fault(
-                    .configurationUnreadable, "\(path): expected keys and values at the top level")
-            }
-            try collect(mapping, under: "")
-        } catch let fault as Fault {
-            throw fault
+            root = try Yams.compose(yaml: text)
         } catch let error as YamlError {
-            throw Fault(.configurationUnreadable, "\(path):\(Self.describe(error))")
+            throw Fault(
+                .configurationUnreadable, "\(path):\(describe(error))", hint: hint(for: error))
         } catch {
             throw Fault(.configurationUnreadable, "\(path): \(error)")
         }
+        guard let root else { return nil }
+        guard case .mapping(let mapping) = root else {
+            throw Fault(
+                .configurationUnreadable, "\(path): expected keys and values at the top level")
+        }
+        return mapping
     }
 
     /// The keys that are not among some valid names, each with its source, such as `cordwood.yaml:3`.
@@ -134,7 +141,7 @@ public struct SettingsFile {
         names.contains { $0.hasPrefix("\(name).") }
     }
 
-    private static func isNull(_ scalar: Yams.Node.Scalar) -> Bool {
+    static func isNull(_ scalar: Yams.Node.Scalar) -> Bool {
         scalar.style == .plain && ["", "~", "null", "Null", "NULL"].contains(scalar.string)
     }
 
@@ -159,14 +166,25 @@ public struct SettingsFile {
         guard data.count <= sizeMax else {
             throw Fault(.configurationUnreadable, "\(path) is larger than \(sizeMax) bytes")
         }
+        return try decode([UInt8](data), path: path)
+    }
+
+    static func decode(_ bytes: [UInt8], path: String) throws(Fault) -> String {
         do {
-            return try FileText.decode([UInt8](data))
+            return try FileText.decode(bytes)
         } catch {
             let location = error.line.map { "\(path):\($0)" } ?? path
             throw Fault(
                 .configurationUnreadable, "\(location): neither UTF-8 nor UTF-16",
                 hint: "Save the file as UTF-8.")
         }
+    }
+
+    private static func hint(for error: YamlError) -> String? {
+        guard case .scanner(let context, _, _, _) = error,
+            context?.text == "while scanning an alias"
+        else { return nil }
+        return "Put a value that begins with * in quotes."
     }
 
     /// The line of an error, and its description.
