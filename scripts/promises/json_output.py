@@ -37,6 +37,7 @@ REMOTE = [
     "group list -o json", "group describe billing -o json", "group describe live -o json",
     "group lag billing -o json", "group lag --all -o json", "group lag --all -o jsonl",
     "group describe modern -o json", "group config modern -o json", "topic defaults -o json",
+    "apply -f cluster.yaml --dry-run -o json",
     "transaction list -o json", "transaction describe open -o json",
     "group reset audit --to start --dry-run -o json", "cluster status -o json",
     "cluster servers -o json", "clients -o json", "members list -o json",
@@ -122,6 +123,7 @@ def fields(value, path=""):
 def run_all(binary, folder, note):
     (folder / "keys").touch(0o600)
     (folder / "keys").write_bytes(base64.b64encode(bytes(32)) + b"\n")
+    (folder / "cluster.yaml").write_text("topics: {orders: {retention.ms: 1, retention.bytes: 1}}")
     # Damage in a full segment, so that commands have something to say about it.
     store = next(path for path in sorted(folder.rglob("*.store")) if "1285" in path.name)
     content = bytearray(store.read_bytes())

@@ -46,6 +46,17 @@ struct SchemaFileOptions: ParsableArguments, Sendable {
     }
 
     private func schemaType(of text: String) throws(Fault) -> SchemaType {
+        let found = Self.type(ofFile: file, text: text)
+        guard let found = type.map(SchemaType.init(name:)) ?? found else {
+            throw Fault(
+                .invalidUsage, "the type of \(file) is unknown",
+                hint: "Add --type avro, json or protobuf.")
+        }
+        return found
+    }
+
+    /// The type that the name and the text of a file suggest.
+    static func type(ofFile file: String, text: String) -> SchemaType? {
         let endings: [Substring: SchemaType] = [
             "avsc": .avro, "avro": .avro, "json": .json, "proto": .protobuf,
         ]
@@ -53,11 +64,6 @@ struct SchemaFileOptions: ParsableArguments, Sendable {
         // People also keep Avro in .json files; the type "record" is no JSON Schema.
         if found == .json, (try? Schema(.json, text)) == nil, text.contains(#""record""#) {
             found = .avro
-        }
-        guard let found = type.map(SchemaType.init(name:)) ?? found else {
-            throw Fault(
-                .invalidUsage, "the type of \(file) is unknown",
-                hint: "Add --type avro, json or protobuf.")
         }
         return found
     }

@@ -9,10 +9,21 @@ struct SettingsQuestion {
     /// The most topics that get a line of their own.
     private static let linesMax = 20
 
+    /// The effect of a change that a server of an earlier release cannot preview.
+    static let unknownEffect =
+        "This may delete records; the server's release cannot tell how many."
+
     /// `nil` for the defaults.
     let topic: String?
     let set: [String: String]
     let reset: [String]
+
+    /// Whether the change names a setting that decides which records are kept.
+    var mayDeleteRecords: Bool {
+        (set.keys + reset).contains {
+            SettingsVerdict.dependsOnOthers($0) || $0.hasPrefix("retention.")
+        }
+    }
 
     /// Shows on a terminal what the change deletes, and asks; returns at once if it deletes nothing.
     ///
@@ -27,10 +38,8 @@ struct SettingsQuestion {
             guard session.isInteractive, !removals.isEmpty else { return }
             effect = Self.text(of: removals)
         } else {
-            guard namesPolicy || names.contains(where: { $0.hasPrefix("retention.") }) else {
-                return
-            }
-            effect = "This may delete records; the server's release cannot tell how many."
+            guard mayDeleteRecords else { return }
+            effect = Self.unknownEffect
         }
         let repeated = "Repeat the command with --yes."
         try await Confirmation.ask(
@@ -54,7 +63,7 @@ struct SettingsQuestion {
         return lines.map { $0 + "\n" }.joined() + "This cannot be undone."
     }
 
-    private static func line(of removal: Cordwood_V1_RecordRemoval) -> String {
+    static func line(of removal: Cordwood_V1_RecordRemoval) -> String {
         let records = HumanText.noun(Int(removal.records), "record")
         let amount =
             removal.deletedRecords == 0

@@ -148,7 +148,7 @@ struct TopicDeleteCommand: Verb {
         session.console.say("deleted \(topic)")
     }
 
-    private static func records(of description: TopicDescription) -> String {
+    static func records(of description: TopicDescription) -> String {
         let count = HumanText.noun(
             description.partitions.reduce(0) { $0 + $1.recordCount }, "record")
         let unknown = description.partitions.count { ["elsewhere", "failed"].contains($0.state) }

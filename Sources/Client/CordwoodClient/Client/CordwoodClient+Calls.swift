@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import GRPCCore
 package import LogAPI
 
 // Calls that any server takes. The command line uses them directly for methods without a public function.
@@ -22,6 +23,19 @@ extension CordwoodClient {
         try await servers.read { server, options in
             let options = timeout.applied(to: options, requestTimeout: server.requestTimeout)
             return try await server.send(request, options: options)
+        }
+    }
+
+    /// Calls a method like ``read(_:timeout:)``; returns `nil` if the server's release lacks it.
+    package func readIfImplemented<Request: UnaryRequest>(
+        _ request: Request
+    ) async throws(CordwoodError) -> Request.Response? {
+        try await servers.read { server, options in
+            do {
+                return try await server.send(request, options: options)
+            } catch let error as RPCError where error.code == .unimplemented {
+                return nil
+            }
         }
     }
 }

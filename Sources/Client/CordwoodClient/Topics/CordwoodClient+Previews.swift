@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-internal import GRPCCore
 package import LogAPI
 
 extension CordwoodClient {
@@ -11,24 +10,16 @@ extension CordwoodClient {
     package func previewSettings(
         of topic: String?, set: [String: String], reset: [String]
     ) async throws(CordwoodError) -> [Cordwood_V1_RecordRemoval]? {
-        try await servers.read { server, options in
-            do {
-                guard let topic else {
-                    var request = Cordwood_V1_PreviewTopicDefaultsRequest()
-                    request.set = set
-                    request.reset = reset
-                    return try await server.send(request, options: options)
-                        .removals
-                }
-                var request = Cordwood_V1_PreviewTopicSettingsRequest()
-                request.name = topic
-                request.set = set
-                request.reset = reset
-                let answer = try await server.send(request, options: options)
-                return answer.hasRemoval ? [answer.removal] : []
-            } catch let error as RPCError where error.code == .unimplemented {
-                return nil
-            }
+        guard let topic else {
+            var request = Cordwood_V1_PreviewTopicDefaultsRequest()
+            request.set = set
+            request.reset = reset
+            return try await readIfImplemented(request)?.removals
         }
+        var request = Cordwood_V1_PreviewTopicSettingsRequest()
+        request.name = topic
+        request.set = set
+        request.reset = reset
+        return try await readIfImplemented(request).map { $0.hasRemoval ? [$0.removal] : [] }
     }
 }

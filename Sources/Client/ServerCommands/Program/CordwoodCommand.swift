@@ -20,7 +20,8 @@ struct CordwoodCommand: ParsableCommand {
         subcommands: [
             DevCommand.self, ServeCommand.self, ProduceCommand.self, ConsumeCommand.self,
             TopicCommand.self, GroupCommand.self, TransactionCommand.self, SchemaCommand.self,
-            ClusterCommand.self, RemoteCommand.self, MirrorCommand.self,
+            ApplyCommand.self, ExportCommand.self, ClusterCommand.self, RemoteCommand.self,
+            MirrorCommand.self,
             MembersCommand.self, ReadyCommand.self,
             ClientsCommand.self, TopCommand.self, TraceCommand.self,
             AclCommand.self, UserCommand.self, QuotaCommand.self, LoginCommand.self,
