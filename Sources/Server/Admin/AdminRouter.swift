@@ -94,6 +94,8 @@ enum AdminRouter {
         }
         let records = RecordRoutes(services: parts.services, broker: parts.broker)
         api.get("/topics/{topic}/records") { try await records.page($0, $1) }
+        let produce = ProduceRoute(services: parts.services, broker: parts.broker)
+        api.post("/topics/{topic}/records") { try await produce.answer($0, $1) }
         api.get("/topics/{topic}/offsets") { try await records.offsets($0, $1) }
         api.get("/topics/{topic}/tail") { try await records.tail($0, $1) }
         let redrive = RedriveRoute(services: parts.services, broker: parts.broker)

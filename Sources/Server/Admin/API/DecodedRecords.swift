@@ -11,10 +11,11 @@ struct DecodedRecords: Sendable {
     /// `nil` unless the request has asked for decoding.
     let schemas: SchemaAccess?
     let times: TimeForm
+    var encoding = RecordEncoding.base64
 
     /// The response as JSON; its member `decoded` has an element for each record, if any has a schema.
     func text(of response: Cordwood_V1_ConsumeResponse) async throws -> [UInt8] {
-        let text = try MessageJSON.text(of: response)
+        let text = try encoding.text(of: response)
         guard let schemas else { return text }
         let decoded = await schemas.decode(
             response.records.flatMap { message in

@@ -31,7 +31,7 @@ struct RecordRoutes: Sendable {
 
         init(_ message: Cordwood_V1_ConsumeResponse, in memory: ServerMemory) {
             self.message = message
-            // The text has the records in base64.
+            // The text has the records in base64, or escaped to at most twice their size.
             let size = message.records.reduce(0) { $0 + $1.sizeEstimate }
             reservations = memory.httpBudgets.map { Reservation(counting: 3 * size, in: $0) }
         }
@@ -43,9 +43,10 @@ struct RecordRoutes: Sendable {
             request,
             allowed: [
                 "partition", "offset", "timestamp_ms", "last", "limit", "isolation", "decode",
-                "times",
+                "times", "encoding",
             ])
         let isolation = try query.isolation()
+        let decoder = try decoder(query, context)
         let limit = Int(try query.number("limit") ?? Int64(Self.limitDefault))
         guard (1...Self.limitMax).contains(limit) else {
             throw Fault(
@@ -96,7 +97,7 @@ struct RecordRoutes: Sendable {
             // No records from there on; the bounds tell where there are some.
             page = try await end(of: position, isolation, for: context.caller)
         }
-        return .json(try await decoder(query, context).text(of: page))
+        return .json(try await decoder.text(of: page))
     }
 
     private func decoder(_ query: Query, _ context: AdminContext) throws(Fault) -> DecodedRecords {
@@ -109,7 +110,8 @@ struct RecordRoutes: Sendable {
         }
         return DecodedRecords(
             schemas: decodes ? broker.scope(of: context.caller, request: "decode").schemas : nil,
-            times: times == "text" ? .text : .stored)
+            times: times == "text" ? .text : .stored,
+            encoding: try RecordEncoding(parameter: query.text("encoding") ?? "base64"))
     }
 
     /// A page without records, with the bounds of the partition.
@@ -161,7 +163,7 @@ struct RecordRoutes: Sendable {
     /// connection broke. A slow client slows the reading down: nothing is left out.
     func tail(_ request: Request, _ context: AdminContext) async throws -> Response {
         let query = try Query(
-            request, allowed: ["partition", "from", "isolation", "decode", "times"])
+            request, allowed: ["partition", "from", "isolation", "decode", "times", "encoding"])
         let decoder = try decoder(query, context)
         let isolation = try query.isolation()
         let start = request.headers[.lastEventID] ?? query.text("from")

@@ -64,6 +64,7 @@ enum RequestFields {
     private static func parse<Value: Message>(
         _ json: [UInt8], _ source: String
     ) throws(Fault) -> Value {
+        try Base64Check.check(json, of: .of(Value.protoMessageName), in: source)
         do {
             return try Value(jsonUTF8Bytes: json)
         } catch {
