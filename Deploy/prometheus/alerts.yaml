@@ -272,13 +272,20 @@ groups:
             records, so its disk fills up, and lookups by timestamp return the wrong records.
             `cordwood cluster status` compares the clocks. Synchronize them, for example with chrony.
 
-      # Also fires for a group without any consumer, whose lag grows by a second each second.
+      # Also fires for a group whose consumers have stopped, since its lag grows by a second each second. It ends when
+      # the group is abandoned: it has had no member and no commit for a day. Flink and Spark commit without members.
+      # A group NAME.redrive only stores the position of `cordwood group redrive`.
       - alert: CordwoodGroupFallsBehind
         expr: >-
-          max without (instance) (cordwood_group_max_lag_seconds) > 600
+          max without (instance) (cordwood_group_max_lag_seconds{group!~".+[.]redrive"}) > 600
           and
           max without (instance) (cordwood_group_max_lag_seconds)
           - max without (instance) (cordwood_group_max_lag_seconds offset 5m) > 30
+          unless (
+          max without (instance) (max_over_time(cordwood_group_members[24h])) == 0
+          unless
+          time() - max without (instance) (max_over_time(cordwood_group_last_commit_timestamp_seconds[24h])) < 86400
+          )
         for: 10m
         labels:
           severity: warning
@@ -288,7 +295,7 @@ groups:
             Consumer lag, measured as the age of the oldest unread record, is growing.
             `cordwood group describe {{ $labels.group }}` shows the members and the lag per partition. If there are no
             members, the consumers have stopped; otherwise they are too slow or stuck on a record. If the group is no
-            longer needed: `cordwood group delete {{ $labels.group }}`.
+            longer needed: `cordwood group delete {{ $labels.group }}`. The alert ends after a day without members and commits.
 
       # Progress does not silence it, because the dead letters of a single partition can be blocked.
       - alert: CordwoodDeadLettersBlocked

@@ -489,6 +489,62 @@ tests:
           - labels: ALERTS{alertname="CordwoodGroupFallsBehind", alertstate="firing", severity="warning", job="cordwood", group="stopped"}
             value: 1
 
+  - name: a group alerts when its consumers die, and not after a day without members and commits
+    interval: 5m
+    input_series:
+      # Its consumers die after an hour, on a topic that had been idle; its coordinator moves later.
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="died"}
+        values: 0+0x12 300+300x300
+      - series: cordwood_group_members{job="cordwood", instance="one", group="died"}
+        values: 2+0x12 0+0x12 stale
+      - series: cordwood_group_members{job="cordwood", instance="two", group="died"}
+        values: _x26 0+0x290
+      - series: cordwood_group_last_commit_timestamp_seconds{job="cordwood", instance="two", group="died"}
+        values: _x26 -900000+0x290
+      # Abandoned before Prometheus started.
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="abandoned"}
+        values: 900000+300x312
+      - series: cordwood_group_members{job="cordwood", instance="one", group="abandoned"}
+        values: 0+0x312
+      - series: cordwood_group_last_commit_timestamp_seconds{job="cordwood", instance="one", group="abandoned"}
+        values: -900000+0x312
+      # Commits without members, and is too slow.
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="flink"}
+        values: 900+100x312
+      - series: cordwood_group_members{job="cordwood", instance="one", group="flink"}
+        values: 0+0x312
+      - series: cordwood_group_last_commit_timestamp_seconds{job="cordwood", instance="one", group="flink"}
+        values: 0+300x312
+      # Has members that are stuck on a record.
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="stuck"}
+        values: 900+300x312
+      - series: cordwood_group_members{job="cordwood", instance="one", group="stuck"}
+        values: 1+0x312
+      # New dead letters have arrived since the last redrive.
+      - series: cordwood_group_max_lag_seconds{job="cordwood", instance="one", group="mailers.redrive"}
+        values: 900+300x312
+      - series: cordwood_group_members{job="cordwood", instance="one", group="mailers.redrive"}
+        values: 0+0x312
+      - series: cordwood_group_last_commit_timestamp_seconds{job="cordwood", instance="one", group="mailers.redrive"}
+        values: 0+0x312
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 3h
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodGroupFallsBehind", alertstate="firing", severity="warning", job="cordwood", group="died"}
+            value: 1
+          - labels: ALERTS{alertname="CordwoodGroupFallsBehind", alertstate="firing", severity="warning", job="cordwood", group="flink"}
+            value: 1
+          - labels: ALERTS{alertname="CordwoodGroupFallsBehind", alertstate="firing", severity="warning", job="cordwood", group="stuck"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 25h30m
+        exp_samples:
+          - labels: ALERTS{alertname="CordwoodGroupFallsBehind", alertstate="firing", severity="warning", job="cordwood", group="flink"}
+            value: 1
+          - labels: ALERTS{alertname="CordwoodGroupFallsBehind", alertstate="firing", severity="warning", job="cordwood", group="stuck"}
+            value: 1
+
   - name: a table stays above 80 % of its limit
     interval: 1m
     input_series:

@@ -169,6 +169,10 @@ extension MetricDefinition {
         "cordwood_group_members", .gauge,
         "Members of a consumer group, reported by its coordinator.",
         "group")
+    package static let groupLastCommit = MetricDefinition(
+        "cordwood_group_last_commit_timestamp_seconds", .gauge,
+        "Time of the latest offset commit of a consumer group without members, reported by its coordinator.",
+        "group")
     package static let shareInFlight = MetricDefinition(
         "cordwood_share_in_flight_records", .gauge,
         "Records of a share group that were delivered and are not finished, reported by its coordinator.",

@@ -182,9 +182,17 @@ extension Broker {
             page.add(.groupLagRecords, Double(lag.lagRecords), labels)
             page.add(.groupLagSeconds, Double(lag.lagMilliseconds) / 1000, labels)
         }
+        let commitTimes = await groups.lastCommitTimes()
         do throws(Fault) {
-            for group in try await groups.listGroups() {
+            let listed = try await groups.listGroups()
+            // Alerts need these series to tell an abandoned group, so the page's limit spares them.
+            for group in listed {
+                let time = group.memberCount == 0 ? commitTimes[Array(group.id.utf8)] : nil
+                page.allow(moreSeries: time == nil ? 1 : 2)
                 page.add(.groupMembers, Double(group.memberCount), [group.id])
+                if let time { page.add(.groupLastCommit, Double(time.rawValue) / 1000, [group.id]) }
+            }
+            for group in listed {
                 let isSettled = group.memberCount == 0 || group.state == GroupState.stable.rawValue
                 page.add(.groupRebalancing, isSettled ? 0 : 1, [group.id, group.type])
             }

@@ -4,7 +4,7 @@ internal import ClusterCore
 internal import Faults
 package import GroupCore
 internal import HostCore
-internal import Records
+package import Records
 internal import Replication
 
 extension GroupCoordinator {
@@ -76,6 +76,21 @@ extension GroupCoordinator {
             positions += found
         }
         return positions
+    }
+
+    /// The time of the latest commit of each group that is coordinated here, by the bytes of its id.
+    package func lastCommitTimes() async -> [[UInt8]: Timestamp] {
+        var times: [[UInt8]: Timestamp] = [:]
+        for coordinator in coordinators where coordinator.isServing {
+            // A coordinator that is ending has no figures.
+            try? await coordinator.inspect().walkTopics { group, _, offsets, _ in
+                let commits = offsets.lazy.filter { $0.share == nil }
+                guard let time = commits.map(\.committed.commitTime).max() else { return }
+                let key = Array(group.utf8)
+                times[key] = max(times[key] ?? time, time)
+            }
+        }
+        return times
     }
 
     /// The share groups that are coordinated here, each with the states of its partitions.
