@@ -27,13 +27,16 @@ COMMANDS = [
     "remote adopt --yes -o json", "mirror add new --topics copied --dry-run -o json", ADD,
     "mirror status new --partitions -o json", "mirror sync new -o json", "mirror rules new -o json",
     "mirror pause new -o json", "mirror resume new -o json", "mirror verify copied -o json",
-    "mirror promote copied --force --yes -o json", "mirror remove new -o json"]
+    "mirror promote copied --force --yes -o json", "mirror remove new -o json",
+    "group redrive crew --dead-letter-topic dlq.crew --dry-run -o json"]
 SOURCE_PREPARATION = [
     "topic create copied", "produce copied --file note.avsc",
     "group reset readers --topic copied --to end --yes", "acl allow billing read --topic copied",
     "acl mode watch"]
 # Fields that are null until the mirror has reported. Only their presence is promised.
 VOLATILE = {"import_age_ms", "source_end", "lag_offsets", "lag_ms"}
+DEAD_LETTER = "produce dlq.crew --file note.avsc " + " ".join(
+    f"-H __dlq.errors.{field}" for field in ("topic=gone", "partition=0", "offset=0", "group=crew"))
 CONTEXTS = f"contexts:\n  source:\n    server: {SOURCE_HOST}:{GRPC_PORT}\n"
 
 
@@ -51,6 +54,8 @@ def outputs(cluster: Cluster) -> dict[str, str]:
     wait_for_output(cluster, RESTORE.format(cluster=identity), "orders", NEW_HOST)
     for line in SOURCE_PREPARATION:
         cluster.run(line, SOURCE_HOST)
+    cluster.run("topic create dlq.crew")
+    cluster.run(DEAD_LETTER)
     found = {}
     for line in COMMANDS:
         words = line.format(cluster=identity)
