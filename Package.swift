@@ -407,6 +407,7 @@ let package = Package(
                 "ClusterCore", "AccessCore", "CommitLog", "PosixDisk", "Disk",
                 "Records", "Faults",
                 "Bytes", "LogAPI", "Schemas", "Issuers", "Tokens", "Encryption", "WebClient",
+                "Expressions",
                 arguments, httpClient, nioCore, nioHTTP1, tls, logging,
             ]),
         module(

@@ -14,6 +14,7 @@ public final class ConnectedClient: Sendable {
         var caller: Caller
         var tlsVersion = ""
         var software = ""
+        var clientID = ""
     }
 
     let language: ClientReport.Language
@@ -49,16 +50,21 @@ public final class ConnectedClient: Sendable {
     /// Notes the name and the version of the client's software.
     public func note(software: String) { facts.withLock { $0.software = software } }
 
+    /// Notes the `client.id` of a Kafka client's requests.
+    package func note(clientID: String) { facts.withLock { $0.clientID = clientID.shortened } }
+
     /// The connection's part of a report; `nil` before the client has sent anything, when a port that
     /// takes plaintext as well does not know whether it uses TLS.
     var report: ClientReport.Connection? {
         let facts = facts.withLock { $0 }
         let received = receivedBytes.load(ordering: .relaxed)
         guard received > 0 || !facts.tlsVersion.isEmpty else { return nil }
-        return ClientReport.Connection(
+        var connection = ClientReport.Connection(
             language, from: address, of: facts.caller.principal, tlsVersion: facts.tlsVersion,
             software: facts.software, start: start.rawValue, receivedBytes: received,
             sentBytes: sentBytes.load(ordering: .relaxed),
             certificateEnd: facts.caller.validUntil?.rawValue ?? 0)
+        connection.clientID = facts.clientID
+        return connection
     }
 }

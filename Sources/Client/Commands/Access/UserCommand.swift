@@ -112,22 +112,48 @@ struct UserListCommand: Verb {
 /// `cordwood user remove`.
 struct UserRemoveCommand: Verb {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a user.",
-        usage: "cordwood user remove NAME [options]",
+        commandName: "remove", abstract: "Remove users.",
+        usage: "cordwood user remove [NAME ...] [--pattern REGEX] [options]",
         discussion: examples(
-            "cordwood user remove bob", "cordwood user remove bob --server one:8400",
-            "The user's access rules are kept: see cordwood acl remove."))
+            "cordwood user remove bob", "cordwood user remove --pattern 'test-.*'",
+            """
+            With several names or a pattern, lists the users and asks. Their access rules are kept: \
+            see cordwood acl remove.
+            """))
 
-    @Argument(help: "The user's name.")
-    var name: String
+    @Argument(help: ArgumentHelp("The names of the users.", valueName: "name"))
+    var names: [String] = []
 
+    @OptionGroup var options: DeletionOptions
     @OptionGroup var connection: ClientOptions
+
+    func check() throws(Fault) { try options.check(names, noun: "user") }
 
     func perform(in session: Session) async throws {
         try await connection.withClient(in: session) { client in
-            try await client.removeUser(name)
+            let items = try await select(client).map { name in
+                Deletion.Item(name: name, summary: "the user \(name)") {
+                    try await client.removeUser(name)
+                    return "removed the user \(name)"
+                }
+            }
+            let command = options.isSingle(names) ? ["user", "remove"] + names : nil
+            try await Deletion(
+                items: items, noun: "user", singleCommand: command, asksForSingle: false
+            ).carryOut(options, in: session)
         }
-        session.console.say("removed the user \(Listing.printable(name))")
+    }
+
+    private func select(_ client: CordwoodClient) async throws -> [String] {
+        // The removal of one user needs no right to list the users.
+        guard !options.isSingle(names) || options.dryRun else { return names }
+        let users = try await client.listUsers().map(\.name)
+        if let unknown = names.first(where: { !users.contains($0) }) {
+            throw Fault(
+                .userNotFound, "user \(unknown) does not exist",
+                hint: NamePattern.hint(forName: unknown))
+        }
+        return try await options.select(names, noun: "user", missing: .userNotFound) { users }
     }
 }
 

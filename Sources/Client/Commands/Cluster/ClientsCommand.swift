@@ -14,8 +14,8 @@ package struct ClientsCommand: Verb {
             "cordwood clients --plaintext", "cordwood clients --expires 30d -o json",
             """
             Shows the connections to all servers: source address, principal, authentication \
-            method, TLS version, client software and certificate expiry. With --refused, shows the \
-            connections, logins and requests that were rejected in the last hour.
+            method, TLS version, client software, certificate expiry and Kafka's client.id. With \
+            --refused, shows the connections, logins and requests that were rejected in the last hour.
             """))
 
     @Flag(help: "Only clients without TLS.")
@@ -75,6 +75,7 @@ package struct ClientsCommand: Verb {
             .bytes("received_bytes", Int64(clamping: client.receivedBytes)),
             .bytes("sent_bytes", Int64(clamping: client.sentBytes)),
             .text("certificate_end", client.certificateEnd?.text),
+            .text("client_id", client.clientID),
         ]
     }
 

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ArgumentParser
-internal import Bytes
 internal import CordwoodClient
-internal import Faults
 
 /// `cordwood group`.
 package struct GroupCommand: ParsableCommand {
@@ -17,7 +15,7 @@ package struct GroupCommand: ParsableCommand {
         subcommands: [
             GroupListCommand.self, GroupDescribeCommand.self, GroupLagCommand.self,
             GroupConsumeCommand.self, GroupConfigCommand.self, GroupResetCommand.self,
-            GroupDeleteCommand.self,
+            GroupRedriveCommand.self, GroupDeleteCommand.self,
         ])
 
     package init() {}
@@ -32,13 +30,20 @@ struct GroupListCommand: Verb {
             """
             STATES: stable, empty (no members), dead (being deleted). During a rebalance: assigning \
             and reconciling, or, for classic groups, preparing-rebalance and completing-rebalance. \
-            Share groups also show their lag, records in flight and dead letters.
+            Share groups also show their records in flight and dead letters. A dash means that the \
+            lag is unknown in some partition; `cordwood group lag GROUP` shows the others.
             """))
+
+    /// The most groups that are described one by one, where a server's pages lack descriptions.
+    private static let singleCallsMax = 200
 
     @Option(
         help: ArgumentHelp("Only groups in this state; may be repeated.", valueName: "state"),
         transform: GroupStateText.option)
     var state: [ConsumerGroup.State] = []
+
+    @Flag(help: "Omit the lag, for which the leaders of all partitions are asked.")
+    var brief = false
 
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ClientOptions
@@ -57,89 +62,24 @@ struct GroupListCommand: Verb {
     }
 
     private func listRows(_ client: CordwoodClient) async throws -> [[Listing.Field]] {
-        let groups = try await client.listGroups(states: state)
-        guard groups.contains(where: \.isShare) else {
-            return groups.map { GroupRows.fields(of: $0) }
+        guard !brief else {
+            return try await client.listGroups(states: state).map { GroupRows.fields(of: $0) }
         }
-        var rows: [[Listing.Field]] = []
-        for group in groups {
+        var groups: [(group: ConsumerGroup, totals: GroupTotals?)] = []
+        try await client.forEachGroup(states: state) { group, description in
+            groups.append((group, description.map(GroupTotals.init)))
+        }
+        let undescribed = groups.indices.filter { groups[$0].totals == nil }
+        for index in undescribed.prefix(Self.singleCallsMax) {
             // A group stays listed if it was just deleted, or the caller may not describe it.
-            let description = group.isShare ? try? await client.describeGroup(group.name) : nil
+            let description = try? await client.describeGroup(groups[index].group.name)
             try Task.checkCancellation()
-            rows.append(GroupRows.fields(of: group) + GroupRows.shareTotals(of: description))
+            groups[index].totals = description.map(GroupTotals.init)
         }
-        return rows
-    }
-}
-
-/// `cordwood group delete`.
-struct GroupDeleteCommand: Verb {
-    static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a group, or its committed offsets for a topic.",
-        usage: "cordwood group delete GROUP [--topic TOPIC] [--yes]",
-        discussion: examples(
-            "cordwood group delete billing", "cordwood group delete billing --topic orders --yes",
-            """
-            The group must have no members; with --topic, none that subscribe to the topic. No \
-            records are deleted. Later members start at their auto.offset.reset position. A share \
-            group must be empty in both cases, and starts again at its share.auto.offset.reset.
-            """))
-
-    @Argument(help: "The group to delete.")
-    var group: String
-
-    @Option(
-        name: [.short, .long],
-        help: "Delete only the offsets of this topic, and not the group; may be repeated.")
-    var topic: [String] = []
-
-    @Flag(help: "Skip the confirmation prompt.")
-    var yes = false
-
-    @OptionGroup var connection: ClientOptions
-
-    func perform(in session: Session) async throws {
-        let said = try await connection.withClient(in: session) { client in
-            let description = try await client.describeGroup(group)
-            if !topic.isEmpty { return try await deleteOffsets(of: description, client, session) }
-            // Check before asking for confirmation; the server would refuse only afterwards.
-            guard description.members.isEmpty else {
-                throw Fault(
-                    .groupNotEmpty,
-                    "\(group) has \(HumanText.noun(description.members.count, "member"))")
-            }
-            let count = description.offsets.count { $0.committedOffset != nil }
-            try await confirm(
-                "This deletes \(group) and its \(HumanText.noun(count, "committed offset")).",
-                session)
-            try await client.deleteGroup(group)
-            return "deleted \(group)"
+        let hasShares = groups.contains(where: \.group.isShare)
+        return groups.map {
+            GroupRows.fields(of: $0.group) + GroupRows.fields(of: $0.totals, withShares: hasShares)
         }
-        session.console.say(said)
-    }
-
-    private func deleteOffsets(
-        of description: GroupDescription, _ client: CordwoodClient, _ session: Session
-    ) async throws -> String {
-        let names = topic.joined(separator: ", ")
-        let count = description.offsets.count {
-            $0.committedOffset != nil && topic.contains($0.topic)
-        }
-        guard count > 0 else { return "\(group) has no committed offsets for \(names)" }
-        let offsets = HumanText.noun(count, "committed offset")
-        try await confirm("This deletes \(offsets) of \(group) for \(names).", session)
-        let deleted = try await client.deleteOffsets(
-            of: group, topics: topic.map { TopicPartitions($0) })
-        return "deleted \(HumanText.noun(deleted.count, "committed offset")) of \(group)"
-    }
-
-    private func confirm(_ question: String, _ session: Session) async throws {
-        guard !yes else { return }
-        let words =
-            ["cordwood", "group", "delete", group] + topic.flatMap { ["--topic", $0] } + ["--yes"]
-        try await Confirmation.ask(
-            question, name: group, repeated: words.map(ShellWord.quoted).joined(separator: " "),
-            session)
     }
 }
 

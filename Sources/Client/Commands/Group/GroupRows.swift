@@ -79,15 +79,14 @@ enum GroupRows {
         ]
     }
 
-    /// The totals of a share group; dashes or nulls without a description.
-    static func shareTotals(of description: GroupDescription?) -> [Listing.Field] {
-        let shares = description?.offsets.compactMap(\.share)
-        let lag = description.map(GroupLag.init)
-        return [
-            number("lag_records", lag.flatMap { $0.unknownCount == 0 ? Int64($0.records) : nil }),
-            number("in_flight", shares?.map(\.inFlight).reduce(0, &+)),
-            number("dead_letters", shares?.map(\.deadLetters).reduce(0, &+)),
+    /// The totals of a group in a list; dashes or nulls for those that are unknown.
+    static func fields(of totals: GroupTotals?, withShares: Bool) -> [Listing.Field] {
+        let lag = totals.flatMap { $0.lag.unknownCount == 0 ? $0.lag : nil }
+        let shares = [
+            number("in_flight", totals?.inFlight), number("dead_letters", totals?.deadLetters),
         ]
+        return [number("lag_records", lag.map { Int64($0.records) })] + (withShares ? shares : [])
+            + [seconds("lag_seconds", lag?.time)]
     }
 
     static func fields(of reset: OffsetReset) -> [Listing.Field] {
@@ -115,6 +114,21 @@ enum GroupRows {
     }
 
     private static func number(_ value: Int64?) -> JSON { value.map(JSON.number) ?? .null }
+}
+
+/// The figures of a group that a list shows.
+struct GroupTotals {
+    let lag: GroupLag
+    /// The counts of a share group; `nil` for other groups.
+    let inFlight: Int64?
+    let deadLetters: Int64?
+
+    init(_ description: GroupDescription) {
+        let shares = description.group.isShare ? description.offsets.compactMap(\.share) : nil
+        lag = GroupLag(description)
+        inFlight = shares?.map(\.inFlight).reduce(0, &+)
+        deadLetters = shares?.map(\.deadLetters).reduce(0, &+)
+    }
 }
 
 /// The lag of a group over all its partitions.
@@ -148,10 +162,7 @@ struct GroupLag: Equatable {
         [
             .text("group", group), .text("state", state), .count("partitions", partitionCount),
             .count("lag_records", records), GroupRows.seconds("lag_seconds", time),
-            // Shown as a column only if it is not zero.
-            Listing.Field(
-                name: "unknown_partitions", json: .number(unknownCount),
-                text: unknownCount == 0 ? nil : "\(unknownCount)", isNumber: true),
+            .exceptionalCount("unknown_partitions", unknownCount),
         ]
     }
 

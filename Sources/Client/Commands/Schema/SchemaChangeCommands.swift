@@ -100,54 +100,6 @@ struct SchemaCheckCommand: Verb {
     }
 }
 
-/// `cordwood schema delete`.
-struct SchemaDeleteCommand: Verb {
-    static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a version of a subject, or all of them.",
-        usage: "cordwood schema delete SUBJECT[:VERSION] [options]",
-        discussion: examples(
-            "cordwood schema delete orders-value:2",
-            "cordwood schema delete orders-value --permanent --yes",
-            """
-            A deleted version is hidden, and its records can still be decoded. --permanent then removes it; \
-            its records cannot be decoded any more unless another version has the same schema.
-            """))
-
-    @Argument(
-        help: "The subject, and a version or latest. (default: all versions)",
-        transform: SubjectVersion.init)
-    var subject: SubjectVersion
-
-    @Flag(help: "Remove versions that were deleted before.")
-    var permanent = false
-
-    @Flag(help: "Do not prompt for confirmation of --permanent.")
-    var yes = false
-
-    @OptionGroup var connection: ClientOptions
-
-    func perform(in session: Session) async throws {
-        if permanent, !yes {
-            try await Confirmation.ask(
-                "Records with these schemas may never be decoded again.", name: subject.subject,
-                repeated:
-                    "cordwood schema delete \(ShellWord.quoted(subject.text)) --permanent --yes",
-                session)
-        }
-        var request = Cordwood_V1_DeleteSchemaRequest()
-        request.subject = subject.subject
-        request.version = subject.version
-        request.permanent = permanent
-        let versions = try await connection.withClient(in: session) { client in
-            try await client.call(request).versions
-        }
-        session.console.say(
-            Listing.printable(
-                "deleted \(HumanText.noun(versions.count, "version")) of \(subject.subject)\(permanent ? " permanently" : "")"
-            ))
-    }
-}
-
 /// `cordwood schema level`.
 struct SchemaLevelCommand: Verb {
     static let configuration = CommandConfiguration(

@@ -28,6 +28,13 @@ package struct Listing: Sendable, Equatable {
             Field(name: name, json: .number(value), text: "\(value)", isNumber: true)
         }
 
+        /// A count that has a column only if it is not zero in some row.
+        static func exceptionalCount(_ name: String, _ value: Int) -> Field {
+            Field(
+                name: name, json: .number(value), text: value == 0 ? nil : "\(value)",
+                isNumber: true)
+        }
+
         package static func bytes(_ name: String, _ value: Int64) -> Field {
             Field(
                 name: name, json: .number(value), text: HumanText.bytes(Double(value)),

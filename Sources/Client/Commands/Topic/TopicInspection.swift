@@ -30,9 +30,12 @@ struct TopicDescribeCommand: Verb {
         let isArchived = description.partitions.contains { $0.tiers != nil }
         let partitions = Listing(
             description.partitions.map { partition in
-                Self.fields(partition)
-                    + (isCompacted ? [.count("cleaned", Int(partition.cleanOffset.rawValue))] : [])
-                    + (isArchived ? RemoteText.fields(of: partition.tiers) : [])
+                var fields = Self.fields(partition)
+                if isCompacted {
+                    fields.append(.count("cleaned", Int(partition.cleanOffset.rawValue)))
+                }
+                if isArchived { fields += RemoteText.fields(of: partition.tiers) }
+                return fields + Self.servers(of: partition, sole: description.soleServer)
             })
         let phase = description.mirrorPhase ?? ""
         guard output.format == .table else {
@@ -56,6 +59,23 @@ struct TopicDescribeCommand: Verb {
         try await session.output.write(
             "\(topic)  \(description.topic.id)\n\(mirror)\(point)\n"
                 + "\(partitions.table())\n\(settings.table())")
+    }
+
+    /// The leader and the replicas of a partition; dashes where the server names none.
+    private static func servers(of partition: PartitionDescription, sole: String?) -> [Listing
+        .Field]
+    {
+        func list(_ name: String, _ servers: [String]) -> Listing.Field {
+            Listing.Field(
+                name: name, json: .texts(servers),
+                text: servers.isEmpty ? "-" : servers.joined(separator: ","), isNumber: false)
+        }
+        let serving = partition.state == "failed" ? nil : sole
+        return [
+            .text("leader", serving ?? partition.leader),
+            list("replicas", sole.map { [$0] } ?? partition.replicas),
+            list("in_sync_replicas", serving.map { [$0] } ?? partition.inSyncReplicas),
+        ]
     }
 
     private static func fields(_ partition: PartitionDescription) -> [Listing.Field] {

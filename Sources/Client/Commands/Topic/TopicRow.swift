@@ -10,7 +10,9 @@ struct TopicRow {
     let fields: [Listing.Field]
 
     init(_ topic: Topic) {
-        let own = topic.settings.filter(\.isSet)
+        let own = topic.settings.filter(\.isSet).map {
+            "\($0.name)=\(TopicSettingText.readable($0))"
+        }
         let settings = topic.settings.map { setting in
             JSON.object([
                 .init("name", .string(setting.name)), .init("value", .string(setting.value)),
@@ -22,8 +24,7 @@ struct TopicRow {
             .hidden("id", .string(topic.id)),
             Listing.Field(
                 name: "settings", json: .array(settings),
-                text: own.map { "\($0.name)=\(TopicSettingText.readable($0))" }
-                    .joined(separator: " "),
+                text: own.isEmpty ? "-" : own.joined(separator: " "),
                 isNumber: false),
         ]
     }

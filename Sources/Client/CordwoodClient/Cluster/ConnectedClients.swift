@@ -28,6 +28,8 @@ public struct ConnectedClients: Sendable, Hashable {
         public let sentBytes: UInt64
         /// The end of the client's certificate; `nil` without one.
         public let certificateEnd: Timestamp?
+        /// The `client.id` of a Kafka client; `nil` for gRPC, and from a server of an earlier release.
+        package var clientID: String?
     }
 
     /// Something that a client was refused, once or several times.

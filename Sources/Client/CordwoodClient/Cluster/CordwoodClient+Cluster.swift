@@ -171,7 +171,8 @@ extension ConnectedClients {
                 connectTime: Timestamp(milliseconds: client.connectTimeMs),
                 receivedBytes: client.receivedBytes, sentBytes: client.sentBytes,
                 certificateEnd: client.hasCertificateEndTimeMs
-                    ? Timestamp(milliseconds: client.certificateEndTimeMs) : nil)
+                    ? Timestamp(milliseconds: client.certificateEndTimeMs) : nil,
+                clientID: text(client.clientID))
         }
         refusals = answer.refusals.map { refusal in
             Refusal(

@@ -11,44 +11,52 @@ extension CordwoodClient {
     public func listGroups(
         states: [ConsumerGroup.State] = []
     ) async throws(CordwoodError) -> [ConsumerGroup] {
-        var request = Cordwood_V1_ListGroupsRequest()
-        request.states = states.map(\.rawValue)
-        return try await pages(of: request).flatMap { $0.groups.map(ConsumerGroup.init) }
+        var groups: [ConsumerGroup] = []
+        try await forEachGroup(states: states, describing: false) { group, _ in groups.append(group)
+        }
+        return groups
     }
 
     /// Describes all consumer groups, by name, except those that are deleted meanwhile.
     ///
     /// One call returns several thousand groups. Servers of earlier releases take one call a group.
     public func describeGroups() async throws(CordwoodError) -> [GroupDescription] {
-        var request = Cordwood_V1_ListGroupsRequest()
-        request.describe = true
+        var listed: [(name: String, description: GroupDescription?)] = []
+        try await forEachGroup { listed.append(($0.name, $1)) }
         var descriptions: [GroupDescription] = []
-        for page in try await pages(of: request) {
-            var described = page.descriptions[...]
-            for group in page.groups {
-                if let next = described.first, next.group.name.utf8.elementsEqual(group.name.utf8) {
-                    descriptions.append(GroupDescription(described.removeFirst()))
-                    continue
-                }
-                do throws(CordwoodError) {
-                    descriptions.append(try await describeGroup(group.name))
-                } catch {
-                    guard error.code == .groupNotFound else { throw error }
-                }
+        for (name, description) in listed {
+            if let description {
+                descriptions.append(description)
+                continue
+            }
+            do throws(CordwoodError) {
+                descriptions.append(try await describeGroup(name))
+            } catch {
+                guard error.code == .groupNotFound else { throw error }
             }
         }
         return descriptions
     }
 
-    private func pages(
-        of first: Cordwood_V1_ListGroupsRequest
-    ) async throws(CordwoodError) -> [Cordwood_V1_ListGroupsResponse] {
-        var request = first
-        var pages: [Cordwood_V1_ListGroupsResponse] = []
+    /// Calls `body` with each group, by name, and holds only one page of groups at a time.
+    ///
+    /// A description is `nil` if the caller may not see it, or the server is of an earlier release.
+    package func forEachGroup(
+        states: [ConsumerGroup.State] = [], describing: Bool = true,
+        _ body: (ConsumerGroup, GroupDescription?) -> Void
+    ) async throws(CordwoodError) {
+        var request = Cordwood_V1_ListGroupsRequest()
+        request.states = states.map(\.rawValue)
+        request.describe = describing
         repeat {
-            let page = request
-            let answer = try await read(page)
-            pages.append(answer)
+            let answer = try await read(request)
+            var described = answer.descriptions[...]
+            for group in answer.groups {
+                let isDescribed = described.first?.group.name.utf8.elementsEqual(group.name.utf8)
+                body(
+                    ConsumerGroup(group),
+                    isDescribed == true ? GroupDescription(described.removeFirst()) : nil)
+            }
             // Page tokens must increase, or a faulty server could keep this loop running for ever.
             // Two spellings of one name are equal as strings, and are ordered by their bytes.
             let last = request.pageToken
@@ -61,7 +69,6 @@ extension CordwoodClient {
             }
             request.pageToken = next
         } while !request.pageToken.isEmpty
-        return pages
     }
 
     /// Returns a group with its members, their assignments and the group's lag.

@@ -56,6 +56,13 @@ extension CordwoodClient {
         return answer.topics.map(Topic.init)
     }
 
+    /// Lists all topics with their statistics, for which the server asks each other server once.
+    package func listTopicsWithStatistics() async throws(CordwoodError) -> [Topic] {
+        var request = Cordwood_V1_ListTopicsRequest()
+        request.statistics = true
+        return try await read(request).topics.map(Topic.init)
+    }
+
     /// Returns a topic and the state of its partitions.
     ///
     /// - Throws: ``CordwoodError/Code/topicNotFound``.
@@ -69,7 +76,8 @@ extension CordwoodClient {
             partitions: answer.partitions.map(PartitionDescription.init),
             newestPoint: answer.hasNewestPoint ? answer.newestPoint : nil,
             mirror: answer.hasMirror ? answer.mirror : nil,
-            mirrorPhase: answer.hasMirrorPhase ? answer.mirrorPhase : nil
+            mirrorPhase: answer.hasMirrorPhase ? answer.mirrorPhase : nil,
+            soleServer: answer.hasSoleServer ? answer.soleServer : nil
         )
     }
 
@@ -185,7 +193,7 @@ extension Topic {
             name: message.name, id: message.id, partitionCount: Int(message.partitionCount),
             settings: message.settings.map {
                 Setting(name: $0.name, value: $0.value, isSet: $0.isSet)
-            })
+            }, statistics: message.hasStatistics ? message.statistics : nil)
     }
 }
 
@@ -199,6 +207,8 @@ extension PartitionDescription {
             replicas: message.replicas,
             // A range that ends before its start counts as empty.
             damaged: message.damaged.map { Offset($0.start)..<Offset(max($0.start, $0.end)) },
-            cleanOffset: Offset(message.cleanOffset), tiers: message.hasTiers ? message.tiers : nil)
+            cleanOffset: Offset(message.cleanOffset), tiers: message.hasTiers ? message.tiers : nil,
+            leader: message.leader.isEmpty ? nil : message.leader,
+            inSyncReplicas: message.inSyncReplicas)
     }
 }

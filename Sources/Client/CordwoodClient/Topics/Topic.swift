@@ -13,6 +13,8 @@ public struct Topic: Sendable, Hashable {
     public let partitionCount: Int
     /// All settings by name, including those with the server's defaults.
     public let settings: [Setting]
+    /// The totals over the partitions; `nil` unless they were asked for and the server reports them.
+    package var statistics: Cordwood_V1_TopicStatistics?
 
     /// The value of a setting, such as `retention.ms`.
     public subscript(setting name: String) -> String? {
@@ -41,6 +43,8 @@ public struct TopicDescription: Sendable, Hashable {
     /// The mirror that the topic belongs to, and the topic's phase in it; `nil` for other topics.
     package var mirror: String?
     package var mirrorPhase: String?
+    /// The name of a server that is alone, and so has and leads all partitions; `nil` in a cluster.
+    package var soleServer: String?
 }
 
 /// The state of a partition, at one moment.
@@ -69,6 +73,10 @@ public struct PartitionDescription: Sendable, Hashable {
     public let cleanOffset: Offset
     /// The division between the disk and the bucket; `nil` if nothing was ever uploaded.
     package var tiers: Cordwood_V1_PartitionTiers?
+    /// The name of the leader; `nil` like ``leaderAddress``.
+    package var leader: String?
+    /// The names of the ``replicas`` that are in sync.
+    package var inSyncReplicas: [String] = []
 
     /// The number of offsets from the log start to the high watermark; compaction leaves fewer records.
     public var recordCount: Int { highWatermark.distance(from: logStartOffset) }

@@ -6,29 +6,38 @@ package import Bytes
 /// The bytes of a report that one server sends to another.
 ///
 /// ```
-/// u8 version = 1
+/// u8 version: 2 if a connection has a client id, otherwise 1
 /// list of connections: u8 protocol: 0 Kafka, 1 gRPC
 ///                      text address, text principal, u8 proof, text TLS version, text software
 ///                      i64 start, u64 received bytes, u64 sent bytes, i64 end of the certificate
 /// list of refusals:    text host, text principal, text reason, u64 count, i64 time
+/// from version 2:      text client id, once for each connection
 /// ```
 ///
 /// Later versions append fields.
 extension ClientReport: ByteCodable {
-    private static let version: UInt8 = 1
+    private static let firstVersion: UInt8 = 1
+    private static let clientIDsVersion: UInt8 = 2
 
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
-        guard try reader.read(UInt8.self) >= Self.version else { throw ByteReader.Malformed() }
+        let version = try reader.read(UInt8.self)
+        guard version >= Self.firstVersion else { throw ByteReader.Malformed() }
         connections = try reader.read()
         refusals = try reader.read()
+        if version >= Self.clientIDsVersion {
+            for index in connections.indices { connections[index].clientID = try reader.read() }
+        }
         // Skip the fields of later releases.
         _ = reader.rest()
     }
 
     package func append(to bytes: inout [UInt8]) {
-        bytes.write(Self.version)
+        let hasClientIDs = connections.contains { !$0.clientID.isEmpty }
+        bytes.write(hasClientIDs ? Self.clientIDsVersion : Self.firstVersion)
         bytes.write(connections)
         bytes.write(refusals)
+        guard hasClientIDs else { return }
+        for connection in connections { bytes.write(connection.clientID.shortened) }
     }
 }
 

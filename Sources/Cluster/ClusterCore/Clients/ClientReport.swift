@@ -28,6 +28,8 @@ public struct ClientReport: Sendable, Equatable {
         public var sentBytes: UInt64
         /// The end of the client's certificate, in milliseconds since the Unix epoch; 0 without one.
         public var certificateEnd: Int64
+        /// The `client.id` of a Kafka client's latest request; empty without one.
+        package var clientID = ""
 
         /// A connection with these values.
         public init(

@@ -94,7 +94,9 @@ final class KafkaConnection: ChannelDuplexHandler {
     /// The client's name and version, from ApiVersions.
     var software = "" { didSet { client?.note(software: software) } }
     /// The client id of the latest request.
-    var clientID: String?
+    var clientID: String? {
+        didSet { if clientID != oldValue { client?.note(clientID: clientID ?? "") } }
+    }
     /// The sender of the requests, as far as it has proven who it is.
     var caller = Caller(principal: .anonymous, host: "") {
         didSet {

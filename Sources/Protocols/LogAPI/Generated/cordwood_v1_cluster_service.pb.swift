@@ -570,6 +570,9 @@ public nonisolated struct Cordwood_V1_ClientConnection: Sendable {
   /// Clears the value of `certificateEndTimeMs`. Subsequent reads from it will return its default value.
   public mutating func clearCertificateEndTimeMs() {self._certificateEndTimeMs = nil}
 
+  /// The `client.id` of a Kafka client's latest request. Empty for gRPC, and from an earlier release.
+  public var clientID: String = String()
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -1570,7 +1573,7 @@ nonisolated extension Cordwood_V1_ListClientsResponse: SwiftProtobuf.Message, Sw
 
 nonisolated extension Cordwood_V1_ClientConnection: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".ClientConnection"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}server\0\u{1}protocol\0\u{1}address\0\u{1}principal\0\u{1}proof\0\u{3}tls_version\0\u{1}software\0\u{3}connect_time_ms\0\u{3}received_bytes\0\u{3}sent_bytes\0\u{3}certificate_end_time_ms\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}server\0\u{1}protocol\0\u{1}address\0\u{1}principal\0\u{1}proof\0\u{3}tls_version\0\u{1}software\0\u{3}connect_time_ms\0\u{3}received_bytes\0\u{3}sent_bytes\0\u{3}certificate_end_time_ms\0\u{4}O\u{1}client_id\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1589,6 +1592,7 @@ nonisolated extension Cordwood_V1_ClientConnection: SwiftProtobuf.Message, Swift
       case 9: try { try decoder.decodeSingularUInt64Field(value: &self.receivedBytes) }()
       case 10: try { try decoder.decodeSingularUInt64Field(value: &self.sentBytes) }()
       case 11: try { try decoder.decodeSingularInt64Field(value: &self._certificateEndTimeMs) }()
+      case 90: try { try decoder.decodeSingularStringField(value: &self.clientID) }()
       default: break
       }
     }
@@ -1632,6 +1636,9 @@ nonisolated extension Cordwood_V1_ClientConnection: SwiftProtobuf.Message, Swift
     try { if let v = self._certificateEndTimeMs {
       try visitor.visitSingularInt64Field(value: v, fieldNumber: 11)
     } }()
+    if !self.clientID.isEmpty {
+      try visitor.visitSingularStringField(value: self.clientID, fieldNumber: 90)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1647,6 +1654,7 @@ nonisolated extension Cordwood_V1_ClientConnection: SwiftProtobuf.Message, Swift
     if lhs.receivedBytes != rhs.receivedBytes {return false}
     if lhs.sentBytes != rhs.sentBytes {return false}
     if lhs._certificateEndTimeMs != rhs._certificateEndTimeMs {return false}
+    if lhs.clientID != rhs.clientID {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

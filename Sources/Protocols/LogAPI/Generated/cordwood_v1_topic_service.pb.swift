@@ -359,6 +359,16 @@ public nonisolated struct Cordwood_V1_DescribeTopicResponse: @unchecked Sendable
   /// Clears the value of `mirrorPhase`. Subsequent reads from it will return its default value.
   public mutating func clearMirrorPhase() {_uniqueStorage()._mirrorPhase = nil}
 
+  /// The name of the cluster's only server, which has and leads all partitions. Absent if there are more.
+  public var soleServer: String {
+    get {_storage._soleServer ?? String()}
+    set {_uniqueStorage()._soleServer = newValue}
+  }
+  /// Returns true if `soleServer` has been explicitly set.
+  public var hasSoleServer: Bool {_storage._soleServer != nil}
+  /// Clears the value of `soleServer`. Subsequent reads from it will return its default value.
+  public mutating func clearSoleServer() {_uniqueStorage()._soleServer = nil}
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -1203,7 +1213,7 @@ nonisolated extension Cordwood_V1_DescribeTopicRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".DescribeTopicResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partitions\0\u{3}newest_point\0\u{1}mirror\0\u{3}mirror_phase\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}partitions\0\u{3}newest_point\0\u{1}mirror\0\u{3}mirror_phase\0\u{4}U\u{1}sole_server\0")
 
   fileprivate class _StorageClass {
     var _topic: Cordwood_V1_Topic? = nil
@@ -1211,6 +1221,7 @@ nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, 
     var _newestPoint: Cordwood_V1_RestorePoint? = nil
     var _mirror: String? = nil
     var _mirrorPhase: String? = nil
+    var _soleServer: String? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1226,6 +1237,7 @@ nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, 
       _newestPoint = source._newestPoint
       _mirror = source._mirror
       _mirrorPhase = source._mirrorPhase
+      _soleServer = source._soleServer
     }
   }
 
@@ -1249,6 +1261,7 @@ nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, 
         case 3: try { try decoder.decodeSingularMessageField(value: &_storage._newestPoint) }()
         case 4: try { try decoder.decodeSingularStringField(value: &_storage._mirror) }()
         case 5: try { try decoder.decodeSingularStringField(value: &_storage._mirrorPhase) }()
+        case 90: try { try decoder.decodeSingularStringField(value: &_storage._soleServer) }()
         default: break
         }
       }
@@ -1276,6 +1289,9 @@ nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, 
       try { if let v = _storage._mirrorPhase {
         try visitor.visitSingularStringField(value: v, fieldNumber: 5)
       } }()
+      try { if let v = _storage._soleServer {
+        try visitor.visitSingularStringField(value: v, fieldNumber: 90)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1290,6 +1306,7 @@ nonisolated extension Cordwood_V1_DescribeTopicResponse: SwiftProtobuf.Message, 
         if _storage._newestPoint != rhs_storage._newestPoint {return false}
         if _storage._mirror != rhs_storage._mirror {return false}
         if _storage._mirrorPhase != rhs_storage._mirrorPhase {return false}
+        if _storage._soleServer != rhs_storage._soleServer {return false}
         return true
       }
       if !storagesAreEqual {return false}

@@ -43,6 +43,7 @@ extension Cordwood_V1_ClientConnection {
         if connection.principal.proof != .nothing { proof = "\(connection.principal.proof)" }
         tlsVersion = connection.tlsVersion
         software = connection.software
+        clientID = connection.clientID
         connectTimeMs = connection.start
         receivedBytes = connection.receivedBytes
         sentBytes = connection.sentBytes

@@ -81,6 +81,7 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
                 addReplicas(of: partition, in: topic, to: &message)
                 response.partitions.append(message)
             }
+            if broker.servers.count <= 1 { response.soleServer = broker.nodeID }
             if let (point, now) = broker.newestPoint(of: topic) {
                 response.newestPoint = .init(point, at: now)
             }

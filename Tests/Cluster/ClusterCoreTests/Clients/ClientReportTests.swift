@@ -31,6 +31,15 @@ struct ClientReportTests {
         #expect(ClientReport(report.encoded + [1, 2, 3]) == report)
     }
 
+    @Test("appends client ids as version 2, after all that version 1 has")
+    func clientIDs() {
+        var named = report
+        named.connections[0].clientID = "g"
+        #expect(named.encoded == [2] + report.encoded.dropFirst() + [0, 1, 0x67])
+        #expect(ClientReport(named.encoded + [1, 2, 3]) == named)
+        #expect(ClientReport(Array(named.encoded.dropLast())) == nil)
+    }
+
     @Test("is refused when it is cut short, and never crashes")
     func malformed() {
         let bytes = report.encoded
