@@ -92,6 +92,15 @@ def test_http_produces_text_and_json_to_the_partitions_of_the_keys(server):
                           place["offset"]) == "hello world\n"
 
 
+def test_http_warns_of_raw_json_in_a_topic_with_a_schema(server, tmp_path):
+    server.command("topic", "create", "typed")
+    assert "note" not in post(server, "topics/typed/records", {"value": "a"})[1]
+    (tmp_path / "text.avsc").write_text('"string"')
+    server.command("schema", "add", "typed-value", tmp_path / "text.avsc")
+    assert "typed-value" in post(server, "topics/typed/records", {"value": "a"})[1]["note"]
+    assert "note" not in post(server, "topics/typed/records", {"value_base64": "AAAAAAECYQ=="})[1]
+
+
 def test_http_says_which_records_were_stored_if_a_partition_refuses(server):
     server.command("topic", "create", "partial", "-p", 2, "--set", "max.message.bytes=2000")
     status, answer = post(server, "topics/partial/records", [

@@ -11,7 +11,7 @@ struct DecodedRecords: Sendable {
     /// `nil` unless the request has asked for decoding.
     let schemas: SchemaAccess?
     let times: TimeForm
-    var encoding = RecordEncoding.base64
+    var encoding = ContentEncoding.base64
 
     /// The response as JSON; its member `decoded` has an element for each record, if any has a schema.
     func text(of response: Cordwood_V1_ConsumeResponse) async throws -> [UInt8] {

@@ -111,7 +111,7 @@ struct RecordRoutes: Sendable {
         return DecodedRecords(
             schemas: decodes ? broker.scope(of: context.caller, request: "decode").schemas : nil,
             times: times == "text" ? .text : .stored,
-            encoding: try RecordEncoding(parameter: query.text("encoding") ?? "base64"))
+            encoding: try ContentEncoding(parameter: query.text("encoding") ?? "base64"))
     }
 
     /// A page without records, with the bounds of the partition.

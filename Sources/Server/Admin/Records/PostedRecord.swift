@@ -7,7 +7,7 @@ internal import Records
 /// A record in the body of `POST topics/{topic}/records`.
 struct PostedRecord: Equatable {
     private static let names =
-        RecordEncoding.names(of: "key") + RecordEncoding.names(of: "value")
+        ContentEncoding.names(of: "key") + ContentEncoding.names(of: "value")
         + ["headers", "partition", "timestamp_ms"]
     private static let example = #"{"key": "ann", "value": "hello"}"#
 
@@ -16,7 +16,7 @@ struct PostedRecord: Equatable {
     var partition: Int?
 
     /// Parses a body: one record, an array of records, or an object with such an array as `records`.
-    static func parse(_ body: [UInt8], as encoding: RecordEncoding) throws(Fault) -> [PostedRecord]
+    static func parse(_ body: [UInt8], as encoding: ContentEncoding) throws(Fault) -> [PostedRecord]
     {
         let json: JSON
         do throws(JSONParser.Failure) {
@@ -35,10 +35,10 @@ struct PostedRecord: Equatable {
         }
     }
 
-    private init(_ json: JSON, _ encoding: RecordEncoding, at path: String) throws(Fault) {
+    private init(_ json: JSON, _ encoding: ContentEncoding, at path: String) throws(Fault) {
         try Self.check(json, names: Self.names, at: path)
         // A forgotten value must not delete its key in a compacted topic.
-        guard RecordEncoding.names(of: "value").contains(where: { json[$0] != nil }) else {
+        guard ContentEncoding.names(of: "value").contains(where: { json[$0] != nil }) else {
             throw Fault(
                 .invalidArgument, "\(path) has no value", hint: #"A tombstone needs "value": null."#
             )
@@ -55,7 +55,7 @@ struct PostedRecord: Equatable {
 
     /// Parses headers: an object of names and values, or an array of objects with `name` and `value`.
     private static func headers(
-        _ json: JSON, _ encoding: RecordEncoding, at path: String
+        _ json: JSON, _ encoding: ContentEncoding, at path: String
     ) throws(Fault) -> [Record.Header] {
         guard json != .null else { return [] }
         let members = json.asObject?.map {
@@ -66,7 +66,7 @@ struct PostedRecord: Equatable {
         }
         return try elements.enumerated().map { index, element throws(Fault) in
             let path = "\(path)[\(index)]"
-            try check(element, names: ["name"] + RecordEncoding.names(of: "value"), at: path)
+            try check(element, names: ["name"] + ContentEncoding.names(of: "value"), at: path)
             guard let name = element["name"]?.asString else { throw refusal("\(path) has no name") }
             return Record.Header(name, try encoding.bytes(of: "value", in: element, at: path))
         }

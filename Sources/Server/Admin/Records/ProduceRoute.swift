@@ -3,6 +3,7 @@
 internal import AccessCore
 internal import BrokerRuntime
 internal import Bytes
+internal import ClusterCore
 internal import Faults
 internal import GRPCCore
 internal import HTTPTypes
@@ -10,6 +11,7 @@ internal import Hummingbird
 internal import LogAPI
 internal import NIOCore
 internal import Records
+internal import Registry
 
 /// `POST topics/{topic}/records`: appends text, JSON or base64, to the partitions of the keys.
 struct ProduceRoute: Sendable {
@@ -31,7 +33,7 @@ struct ProduceRoute: Sendable {
     /// the others.
     func answer(_ request: Request, _ context: AdminContext) async throws -> Response {
         let query = try Query(request, allowed: ["encoding"])
-        let encoding = try RecordEncoding(parameter: query.text("encoding") ?? "text")
+        let encoding = try ContentEncoding(parameter: query.text("encoding") ?? "text")
         var request = request
         let body = try await request.collectBody(upTo: AdminContext.bodyBytesMax)
         let records = try PostedRecord.parse(Array(buffer: body), as: encoding)
@@ -41,13 +43,14 @@ struct ProduceRoute: Sendable {
         for batch in batches { try RouteChecks.auditProduce(batch.request, in: scope) }
         var places = [JSON](repeating: .null, count: records.count)
         let failure = await append(batches, for: context.caller, &places)
-        let stored = #""records":\#(JSON.array(places).text)}"#
-        guard let failure else { return .json(Array("{\(stored)".utf8)) }
+        let note = await Self.schemaNote(for: records, in: context.parameter("topic"), scope)
+        let stored = JSON.members(["records": .array(places), "note": note.map(JSON.string)]).text
+        guard let failure else { return .json(Array(stored.utf8)) }
         guard let error = failure as? RPCError, places.contains(where: { $0 != .null }) else {
             throw failure
         }
         return .json(
-            Array("\(ErrorResponse.text(of: error).dropLast()),\(stored)".utf8),
+            Array("\(ErrorResponse.text(of: error).dropLast()),\(stored.dropFirst())".utf8),
             status: ErrorResponse.make(of: failure).status)
     }
 
@@ -58,6 +61,27 @@ struct ProduceRoute: Sendable {
             guard error.code == .topicNotFound else { throw error }
             throw HTTPFault(.notFound, error)
         }
+    }
+
+    /// The warning about keys or values without a schema id in a topic that has a subject for them.
+    private static func schemaNote(
+        for records: [PostedRecord], in topic: String, _ scope: RequestScope
+    ) async -> String? {
+        for side in SchemaTag.Side.allCases {
+            let subject = "\(topic)-\(side.rawValue)"
+            // The note must not fail a request whose records are stored.
+            let versions = try? await scope.schemas.read(.any) {
+                $0.state.subject(subject).versions
+            }
+            guard versions?.contains(where: { !$0.isDeleted }) == true else { continue }
+            let hasRawData = records.lazy.map(\.record).contains {
+                (side == .key ? $0.key : $0.value) != nil && FramedData(side, of: $0) == nil
+            }
+            guard hasRawData else { continue }
+            return "\(topic) has the schema \(subject), but these \(side.rawValue)s were stored as "
+                + "they are, which its deserializers cannot read"
+        }
+        return nil
     }
 
     /// Divides records among partitions; those without a key stay together, as in Kafka's clients.

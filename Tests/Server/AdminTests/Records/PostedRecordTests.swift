@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Records as text and JSON")
 struct PostedRecordTests {
-    private func parse(_ body: String, as encoding: RecordEncoding = .text) throws(Fault)
+    private func parse(_ body: String, as encoding: ContentEncoding = .text) throws(Fault)
         -> [Record]
     {
         try PostedRecord.parse(Array(body.utf8), as: encoding).map(\.record)
@@ -19,14 +19,14 @@ struct PostedRecordTests {
     @Test(
         "a value is stored in its encoding",
         arguments: [
-            (RecordEncoding.text, #""test""#, "test"), (.json, #""test""#, #""test""#),
+            (ContentEncoding.text, #""test""#, "test"), (.json, #""test""#, #""test""#),
             (.base64, #""aGk=""#, "hi"), (.text, #""""#, ""),
             (
                 .text, #"{"b": 1.50, "a": [9007199254740993]}"#,
                 #"{"b":1.50,"a":[9007199254740993]}"#
             ),
         ])
-    func values(encoding: RecordEncoding, value: String, stored: String) throws {
+    func values(encoding: ContentEncoding, value: String, stored: String) throws {
         #expect(
             try parse(#"{"value":\#(value)}"#, as: encoding) == [Record(value: Array(stored.utf8))])
     }
@@ -60,8 +60,8 @@ struct PostedRecordTests {
         #expect(fault?.message.contains(message) == true)
     }
 
-    @Test("a record that was read can be produced unchanged", arguments: RecordEncoding.allCases)
-    func roundTrip(encoding: RecordEncoding) throws {
+    @Test("a record that was read can be produced unchanged", arguments: ContentEncoding.allCases)
+    func roundTrip(encoding: ContentEncoding) throws {
         let texts = ["", "null", "a\n\"é\"", #""a""#, #"{"a":1.0}"#, "\u{0}\u{1}"]
         let contents: [[UInt8]?] = [nil, [0xff]] + texts.map { Array($0.utf8) }
         let records = contents.map { Record(key: $0, value: $0, headers: [.init("h", $0)]) }

@@ -9,7 +9,7 @@ internal import Records
 ///
 /// Content that does not fit the encoding is in a member with a suffix instead, such as `value_base64`
 /// or `value_text`. So no byte is replaced, and a reader never takes one form for another.
-enum RecordEncoding: String, Sendable, CaseIterable {
+enum ContentEncoding: String, Sendable, CaseIterable {
     case base64
     case text
     /// The value is JSON; keys and headers are text.
@@ -26,7 +26,7 @@ enum RecordEncoding: String, Sendable, CaseIterable {
     }
 
     /// The encoding of keys and headers.
-    var ofKeys: RecordEncoding { self == .json ? .text : self }
+    var ofKeys: ContentEncoding { self == .json ? .text : self }
 
     /// The names of the members that can hold a field.
     static func names(of field: String) -> [String] { [field, field + "_text", field + "_base64"] }
