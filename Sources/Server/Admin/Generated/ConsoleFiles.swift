@@ -712,7 +712,7 @@ export class Division {
 """#),
         ConsoleFile(
             path: "/console/clients.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""82cefe4015f71437""#,
+            etag: #""5f2128c2e65de26b""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The Kafka and gRPC connections of all servers.
@@ -726,7 +726,7 @@ import { ago, bytes, commas, count, number } from "./format.js";
 /**
  * @typedef {{server: number, protocol: string, address: string, principal: string, proof: string,
  *   tls_version: string, software: string, connect_time_ms: number, received_bytes: number,
- *   sent_bytes: number, client_id: string, client_id: string}} Connection
+ *   sent_bytes: number, client_id: string}} Connection
  * @typedef {{connections: Connection[], missing_servers: {server: number}[]}} ClientList
  */
 
@@ -735,7 +735,6 @@ const COLUMNS = [
   ["Principal", ({ principal }) => principal, "principal"],
   ["Address", ({ address }) => address, "nowrap"],
   ["Protocol", ({ protocol }) => (protocol === "grpc" ? "gRPC" : "Kafka"), "nowrap"],
-  ["Client id", ({ client_id: id }) => id || "–", "extra"],
   ["Software", ({ software }) => software || "–", "extra"],
   ["Security", ({ tls_version: tls, proof }) => commas(tls ? `TLS ${tls}` : "plaintext", proof), "nowrap"],
   ["Server", ({ server }) => serverName(server), "nowrap"],
@@ -743,6 +742,7 @@ const COLUMNS = [
   ["Connected", (connection) => ago(connection.connect_time_ms), "number"],
   ["Bytes in", (connection) => bytes(connection.received_bytes), "number"],
   ["Bytes out", (connection) => bytes(connection.sent_bytes), "number"],
+  ["Client id", ({ client_id: id }) => id || "–", "extra"],
 ];
 
 /** @param {Connection} connection */
