@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The topics, records and settings that a mirror takes, and the sources on which it must finish."""
 
+import concurrent.futures
+import subprocess
 import time
 
+import grpc
 import pytest
 from confluent_kafka import Producer
 
@@ -11,7 +14,7 @@ from batches import batch
 from cluster import SECONDS
 from kafka_wire import NONE
 from mirrors import (  # noqa: F401
-    COMPACTED, QUIET, Cordwood, defining, make_side, source, target, targets, texts, unused)
+    COMPACTED, KAFKA, QUIET, Cordwood, defining, make_side, source, target, targets, texts, unused)
 from server import eventually
 from stores import bucket, object_store  # noqa: F401
 from tiers import EARLIEST
@@ -154,6 +157,69 @@ def test_a_compacted_topic_that_keeps_no_tombstones_is_copied(source, make_side)
     assert {1, 3, 5, 7} < set(target.read(topic))
 
 
+def compact_until(side, topic, condition):
+    """Closes segments with a key that no test deletes, so that compaction has work."""
+    eventually(lambda: side.write(topic, ["filler=x"]) and condition(), SECONDS, "the compaction")
+
+
+def test_transactions_end_as_at_a_source_that_has_removed_their_markers(source, target):
+    topic = source.topic(COMPACTED | {"delete.retention.ms": 0})
+    first, second = transactional(source), transactional(source)
+
+    def send(producer, key):
+        producer.produce(topic, "value", key, 0)
+        assert producer.flush(SECONDS) == 0
+
+    def marker_count():
+        return sum(bool(each[22] & 0x20) for each in source.batches(topic))
+
+    send(first, "aborted")
+    send(second, "committed")
+    target.add(topic)
+    target.wait_for(topic, lambda row: row["source_end"] == 2)
+    target.pause(topic)
+    first.abort_transaction(SECONDS)
+    second.commit_transaction(SECONDS)
+    source.settle(topic)
+    # Kafka keeps the marker of a transaction that still has records.
+    compact_until(source, topic, lambda: marker_count() == (1 if KAFKA else 0))
+    source.configure(topic, {"min.compaction.lag.ms": HOUR})
+    for producer, key in ((first, "next"), (second, "dropped")):
+        producer.begin_transaction()
+        send(producer, key)
+    first.commit_transaction(SECONDS)
+    second.abort_transaction(SECONDS)
+    source.settle(topic)
+    target.run("mirror", "resume", "old")
+    target.catch_up(source, topic)
+    assert set(target.read(topic).values()) == {"committed=value", "next=value", "filler=x"}
+
+
+def test_a_key_whose_tombstone_was_never_copied_prevents_the_promotion(source, target):
+    topic = source.topic(COMPACTED | {"delete.retention.ms": 0})
+    source.write(topic, ["gone=value", "kept=value"])
+    target.add(topic)
+    target.catch_up(source, topic)
+    target.pause(topic)
+    source.write(topic, ["gone="])
+    compact_until(source, topic, lambda: not {0, 2} & set(source.read(topic)))
+    target.run("mirror", "resume", "old")
+    target.catch_up(source, topic)
+    # A longer retention does not bring the tombstone back.
+    source.configure(topic, {"delete.retention.ms": HOUR})
+    eventually(lambda: target.setting(topic, "delete.retention.ms") == str(HOUR))
+    target.restart()
+    assert "1 record only in this cluster, from offset 0" in target.refusal(
+        "mirror", "promote", topic)
+
+    source.configure(topic, {"delete.retention.ms": 0})
+    target.run("topic", "delete", topic, "--yes")
+    eventually(lambda: target.status()["topics"])
+    target.catch_up(source, topic)
+    target.run("mirror", "promote", topic)
+    assert set(target.read(topic).values()) == {"kept=value", "filler=x"}
+
+
 def test_a_forced_promotion_after_a_restart_skips_the_offsets_of_the_source(make_side):
     source = make_side(Cordwood)
     target = make_side(Cordwood, 3, defining(source.kafka, settings={"rate": "16KiB"}))
@@ -185,6 +251,31 @@ def test_exclusions_and_start_times_wait_for_their_feature_level(source, make_si
     target = make_side(Cordwood, 1, defining(source.kafka) | {"cluster.feature_level_max": 14})
     for words in (["none,!a"], ["none", "--groups", "*,!a"], ["none", "--from", "@-1h"]):
         assert "feature level 15" in target.refusal("mirror", "add", "old", "--topics", *words)
+
+
+def test_a_server_that_would_ignore_the_start_time_gets_no_mirror(binary):
+    requests = []
+
+    def add(request, _):
+        """Like an earlier release, responds with a plan that has no inventory."""
+        requests.append(request)
+        return b""
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        server = grpc.server(pool, [grpc.method_handlers_generic_handler(
+            "cordwood.v1.ClusterService", {"AddMirror": grpc.unary_unary_rpc_method_handler(add)})])
+        port = server.add_insecure_port("127.0.0.1:0")
+        server.start()
+        try:
+            result = subprocess.run(
+                [binary, "mirror", "add", "old", "--topics", "*", "--from", "@-1h"],
+                env={"CORDWOOD_SERVER": f"127.0.0.1:{port}"}, capture_output=True, text=True,
+                timeout=SECONDS)
+        finally:
+            server.stop(None).wait()
+    assert result.returncode > 0 and "does not support --from" in result.stderr
+    # The only request is the dry run.
+    assert len(requests) == 1
 
 
 def test_the_dry_run_counts_the_bytes_in_the_bucket_of_the_source(make_side, bucket):

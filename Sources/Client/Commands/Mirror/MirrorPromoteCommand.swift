@@ -5,6 +5,7 @@ internal import Bytes
 internal import CordwoodClient
 internal import Faults
 internal import LogAPI
+internal import Records
 
 /// `cordwood mirror promote`.
 struct MirrorPromoteCommand: Verb {
@@ -16,8 +17,9 @@ struct MirrorPromoteCommand: Verb {
             """
             First stop the producers and move the consumers. The promotion is refused unless every \
             partition has all records of the source, and no group would skip or repeat records. It \
-            names whatever else is not carried over. It cannot be undone, and does not stop writes \
-            at the source: withdraw the right to write there.
+            names whatever else is not carried over. A compacted topic whose source keeps no \
+            tombstones is first compared as by mirror verify. A promotion cannot be undone, and does \
+            not stop writes at the source: withdraw the right to write there.
             """))
 
     @Argument(
@@ -47,8 +49,16 @@ struct MirrorPromoteCommand: Verb {
 
     func perform(in session: Session) async throws {
         let response = try await connection.withClient(in: session) { client in
-            if force { try await confirm(with: client, in: session) }
-            return try await promote(with: client, isDryRun: false)
+            var request = makeRequest(isDryRun: false)
+            let known = try await client.call(
+                makeRequest(isDryRun: true), timeout: .mirrorOperation
+            ).topics
+            if force {
+                try await confirm(known, in: session)
+            } else {
+                request.comparisons = try await compare(known, with: client, on: session.console)
+            }
+            return try await client.call(request, timeout: .mirrorOperation)
         }
         let last = response.topics
         for warning in response.warnings {
@@ -63,19 +73,35 @@ struct MirrorPromoteCommand: Verb {
                 ? HumanText.lines(last.map { "promoted \($0.name)" }) : json.text + "\n")
     }
 
-    private func promote(with client: CordwoodClient, isDryRun: Bool) async throws
-        -> Cordwood_V1_PromoteTopicsResponse
-    {
+    private func makeRequest(isDryRun: Bool) -> Cordwood_V1_PromoteTopicsRequest {
         var request = Cordwood_V1_PromoteTopicsRequest()
         request.topics = topics
         request.force = force
         request.gap = gap
         request.dryRun = isDryRun
-        return try await client.call(request, timeout: .mirrorOperation)
+        return request
     }
 
-    private func confirm(with client: CordwoodClient, in session: Session) async throws {
-        let known = try await promote(with: client, isDryRun: true).topics
+    /// Compares the topics that may lack tombstones with the source, and throws if one differs.
+    private func compare(
+        _ known: [Cordwood_V1_MirrorTopic], with client: CordwoodClient, on console: Console
+    ) async throws -> [Cordwood_V1_MirrorComparison] {
+        var comparisons: [Cordwood_V1_MirrorComparison] = []
+        for topic in known where topic.needsComparison {
+            console.say("Comparing \(topic.name) with its source, which may have deleted keys.")
+            let summary = try await TopicVerifier(client: client, console: console).verify([
+                topic.name
+            ])
+            if let refusal = summary.promotionRefusal { throw refusal }
+            var comparison = Cordwood_V1_MirrorComparison()
+            comparison.topic = topic.name
+            comparison.ends = summary.reports.map(\.offsets.upperBound.rawValue)
+            comparisons.append(comparison)
+        }
+        return comparisons
+    }
+
+    private func confirm(_ known: [Cordwood_V1_MirrorTopic], in session: Session) async throws {
         session.console.say(
             "Last known lag:\n\(MirrorText.table(of: known))"
                 + "Records that are not copied are lost, and open transactions are aborted.")

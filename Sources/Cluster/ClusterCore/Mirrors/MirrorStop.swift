@@ -13,6 +13,9 @@ package struct MirrorStop: Sendable, Equatable {
         case overtaken
     }
 
+    /// The stored time of acceptance that stands for ``awaitsComparison``.
+    private static let mirrorAcceptTime: Int64 = 0
+
     /// `nil` for all partitions.
     package var partition: UInt32?
     package var kind: Kind
@@ -37,6 +40,16 @@ package struct MirrorStop: Sendable, Equatable {
     /// Whether the partition still waits for an operator.
     package var holds: Bool { acceptTime == nil }
 
+    /// Whether the mirror has continued without an operator, and leaves the verdict to the promotion.
+    package var awaitsComparison: Bool { acceptTime == Self.mirrorAcceptTime }
+
+    /// The same stop, as a mere record that the partition may lack tombstones.
+    package func awaitingComparison() -> MirrorStop {
+        var stop = self
+        stop.acceptTime = Self.mirrorAcceptTime
+        return stop
+    }
+
     /// Whether the partition can continue: after a gap, a later marker would decide an open transaction.
     package var isAcceptable: Bool { kind != .diverged && !hasOpenTransaction }
 }
@@ -44,7 +57,7 @@ package struct MirrorStop: Sendable, Equatable {
 extension MirrorStop.Kind: ByteCodable {}
 
 /// An i32 partition or -1, a u8 kind, an i64 offset, u8 1 for an open transaction, a text reason, and
-/// the i64 time of the acceptance or -1.
+/// the i64 time of the acceptance: -1 for none, and 0 if the stop awaits a comparison.
 extension MirrorStop: ByteCodable {
     package init(_ reader: inout ByteReader) throws(ByteReader.Malformed) {
         partition = UInt32(exactly: try reader.read(Int32.self))

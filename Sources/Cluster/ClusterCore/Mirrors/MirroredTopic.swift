@@ -42,7 +42,7 @@ package struct MirroredTopic: Sendable, Equatable {
     }
 
     /// The longest `delete.retention.ms` that is too short for any reader to be sure of a tombstone.
-    package static let briefRetentionMax: Int64 = 1000
+    private static let briefRetentionMax: Int64 = 1000
     /// The most consecutive offsets that a mirror leaves out.
     package static let gapMax: Int64 = 1 << 42
     /// The highest offset that is taken from a source, so that no sum overflows.
@@ -82,6 +82,17 @@ package struct MirroredTopic: Sendable, Equatable {
 
     /// The milliseconds for which the source keeps tombstones and markers; `nil` unless it compacts.
     package var tombstoneRetention: Int64? { Self.tombstoneRetention(in: settings) }
+
+    /// Whether the copy may lack tombstones, so that only a comparison of the keys can clear it.
+    package var needsComparison: Bool {
+        phase == .copying
+            && (Self.isBrief(tombstoneRetention) || stops.contains(where: \.awaitsComparison))
+    }
+
+    /// Whether a ``tombstoneRetention`` is too short for any reader.
+    package static func isBrief(_ retention: Int64?) -> Bool {
+        retention.map { $0 <= briefRetentionMax } ?? false
+    }
 
     /// The ``tombstoneRetention`` of a topic with these copied settings.
     package static func tombstoneRetention(in settings: [TopicOverride]) -> Int64? {

@@ -422,15 +422,19 @@ package final class MirrorCommands {
     ///   - isForced: Whether to promote without comparing the topics with the source.
     ///   - gap: The number of offsets that each partition skips before the first record from a
     ///     producer; requires `isForced`.
+    ///   - comparedEnds: By topic, the offset in each partition up to which the caller has found the
+    ///     records equal to the source's.
     ///   - isDryRun: Whether to read the status and change nothing.
     package func promote(
-        _ patterns: [String], isForced: Bool, gap: Int64, isDryRun: Bool,
+        _ patterns: [String], isForced: Bool, gap: Int64, comparedEnds: [String: [Int64]] = [:],
+        isDryRun: Bool,
         then completion: @escaping Completion<PromotionResult>
     ) {
         metadataCatchUp
             .map { [context] _ throws(Fault) -> PromotionRequest in
                 let topics = try Self.topics(matching: patterns, in: context.state)
-                return try PromotionRequest(of: topics, isForced: isForced, gap: gap, context)
+                return try PromotionRequest(
+                    of: topics, isForced: isForced, gap: gap, comparedEnds: comparedEnds, context)
             }
             .then { promotion, next in promotion.run(isDryRun: isDryRun, then: next) }
             .run(then: completion)

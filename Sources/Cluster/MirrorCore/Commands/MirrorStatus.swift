@@ -48,6 +48,8 @@ package struct MirrorStatus: Sendable {
         package var sourceSurplus: Int64
         /// The ways in which the copy can differ from the source without stopping.
         package var warnings: [String] = []
+        /// Whether a promotion without force requires a comparison of the records.
+        package var needsComparison = false
     }
 
     package var mirror: Mirror
@@ -98,8 +100,8 @@ extension MirrorStatus.Topic {
             }
         }
         guard topic.isMirror else { return }
-        let retention = topic.mirror?.tombstoneRetention
-        if let warning = TombstoneWindow.warning(about: name, retention: retention) {
+        needsComparison = topic.mirror?.needsComparison == true
+        if let copy = topic.mirror, let warning = TombstoneWindow.warning(about: name, copy) {
             warnings.append(warning)
         }
         partitions = (0..<topic.partitionCount).map {

@@ -25,12 +25,17 @@ final class PromotionRequest {
     /// In a forced promotion, the number of offsets that each partition skips before the first
     /// record from a producer.
     private let gap: Int64
+    /// By topic, the offsets up to which the caller has compared the partitions with the source.
+    private let comparedEnds: [String: [Int64]]
     /// The source's end offsets for the topics that have passed the ``PromotionCheck``.
     private var checkedEnds: PromotionCheck.EndOffsets = [:]
     /// The consequences that the checks have named.
     private var warnings: [String] = []
 
-    init(of topics: [ClusterState.Topic], isForced: Bool, gap: Int64, _ context: MirrorContext)
+    init(
+        of topics: [ClusterState.Topic], isForced: Bool, gap: Int64,
+        comparedEnds: [String: [Int64]], _ context: MirrorContext
+    )
         throws(Fault)
     {
         guard (0...MirroredTopic.gapMax).contains(gap), isForced || gap == 0 else {
@@ -42,6 +47,7 @@ final class PromotionRequest {
         ids = topics.map(\.id)
         self.isForced = isForced
         self.gap = gap
+        self.comparedEnds = comparedEnds
     }
 
     /// The present state of the requested topics that still exist.
@@ -95,11 +101,27 @@ final class PromotionRequest {
     private func check(_ mirror: Mirror, then completion: @escaping Completion<Void>) {
         let topics = copyingTopics.filter { $0.mirror?.source == mirror.name }
         Steps(PromotionCheck(of: topics, in: mirror, context).run)
-            .map { [self] outcome in
+            .map { [self] outcome throws(Fault) -> Void in
+                try checkComparisons(reach: outcome.ends)
                 checkedEnds.merge(outcome.ends) { _, new in new }
                 warnings += outcome.warnings
             }
             .run(then: completion)
+    }
+
+    /// Throws unless each topic that may lack tombstones was compared up to the source's ends.
+    private func checkComparisons(reach ends: PromotionCheck.EndOffsets) throws(Fault) {
+        for topic in topics where topic.mirror?.needsComparison == true {
+            guard let sourceEnds = ends[topic.id], comparedEnds[topic.name] != sourceEnds else {
+                continue
+            }
+            throw Fault(
+                .invalidArgument,
+                "\(topic.name) may have keys that its source has deleted, and its records were not "
+                    + "compared up to the source's end",
+                hint: "Run cordwood mirror promote of this release, which compares them, once the "
+                    + "mirror has no lag.")
+        }
     }
 
     /// Commits the start of each topic's promotion, together with the source's end offsets.

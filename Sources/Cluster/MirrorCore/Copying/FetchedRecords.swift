@@ -78,6 +78,28 @@ struct FetchedRecords {
         }
     }
 
+    /// Makes the batches independent of markers, as compaction does, and drops the undecided ones.
+    ///
+    /// Committed records leave their transaction, and aborted records become a gap. Markers stay,
+    /// since the local log may have an open transaction from an earlier fetch.
+    mutating func decideTransactions(by outcomes: TransactionOutcomes, after start: Offset) {
+        if let undecided = batches.firstIndex(where: { $0.offsets.upperBound > outcomes.end }) {
+            batches.removeSubrange(undecided...)
+            end = batches.last?.offsets.upperBound ?? start
+            rejection = nil
+        }
+        var outcomes = outcomes
+        for index in batches.indices {
+            if outcomes.isAborted(batches[index]) { batches[index].buffer = nil }
+            guard let buffer = batches[index].buffer else { continue }
+            let header = unsafe BatchHeader(reading: buffer.bytes)
+            guard header.attributes.isTransactional, !header.attributes.isControl else { continue }
+            unsafe BatchHeader.seal(
+                buffer.mutableBytes, attributes: header.attributes.with(isTransactional: false),
+                maxTimestamp: header.maxTimestamp)
+        }
+    }
+
     /// Describes what is wrong with a batch header; `nil` if the header is valid.
     private static func defect(in header: BatchHeader) -> String? {
         guard header.totalSize <= SourceRequest.batchSizeMax else {

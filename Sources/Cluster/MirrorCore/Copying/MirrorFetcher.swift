@@ -12,11 +12,27 @@ internal import Replication
 /// Copies those partitions of a mirror for which this server is the leader.
 ///
 /// Each partition has a ``PartitionCopier``, and the fetcher batches their requests. Each broker of
-/// the source has at most one fetch in flight. The next fetch from a broker begins while the
-/// fetched batches are being appended.
+/// the source has at most one fetch of each isolation in flight. The next fetch from a broker begins
+/// while the fetched batches are being appended.
 final class MirrorFetcher {
-    /// When the next fetch from one broker of the source may begin.
-    private enum BrokerState: Equatable {
+    /// The broker and the isolation that all partitions of one fetch share.
+    private struct Route: Hashable, Comparable {
+        var address: SourceAddress
+        var isolation: Isolation
+
+        init(of copier: PartitionCopier, at cursor: FetchCursor) {
+            address = cursor.leader.address
+            isolation = copier.isolation
+        }
+
+        static func < (left: Self, right: Self) -> Bool {
+            guard left.address == right.address else { return left.address < right.address }
+            return left.isolation == .committed && right.isolation == .uncommitted
+        }
+    }
+
+    /// When the next fetch on one ``Route`` may begin.
+    private enum RouteState: Equatable {
         /// The next fetch may begin at once.
         case idle
         case delayed(until: Int64)
@@ -57,7 +73,7 @@ final class MirrorFetcher {
     private var isReadingMetadata = false
     /// The earliest time of the next Metadata request; `nil` before the first request.
     private var nextMetadataTime: Int64?
-    private var brokers: [SourceAddress: BrokerState] = [:]
+    private var routes: [Route: RouteState] = [:]
     /// The time from which the rate limit allows the next fetch, in milliseconds.
     private var rateLimitEnd = 0.0
     /// The highest ``PartitionCopier/fetchRank`` that was assigned so far.
@@ -101,8 +117,8 @@ final class MirrorFetcher {
         wakeTime = nil
         var steps: [(copier: PartitionCopier, step: MirrorStep)] = []
         var leaderless: [PartitionCopier.Attempt] = []
-        var fetchable: [SourceAddress: [PartitionCopier]] = [:]
-        var backlogged: Set<SourceAddress> = []
+        var fetchable: [Route: [PartitionCopier]] = [:]
+        var backlogged: Set<Route> = []
         for copier in copiers {
             if !copier.isWriting, isDueElseScheduleWakeUp(at: copier.nextWriteTime) {
                 switch copier.beginWrite() {
@@ -114,18 +130,18 @@ final class MirrorFetcher {
             switch copier.state {
             case .findingLeader: leaderless.append(copier.attempt)
             case .fetchable(let cursor) where copier.queue.hasRoom:
-                fetchable[cursor.leader.address, default: []].append(copier)
-            case .fetchable(let cursor): backlogged.insert(cursor.leader.address)
+                fetchable[Route(of: copier, at: cursor), default: []].append(copier)
+            case .fetchable(let cursor): backlogged.insert(Route(of: copier, at: cursor))
             case .inactive, .readingPosition, .checkingDivergence, .fetching, .stopping: break
             }
         }
         sendToLogs(steps)
         maybeFindLeaders(for: leaderless)
-        for (address, copiers) in fetchable.sorted(by: { $0.key < $1.key })
-        where mayFetch(from: address) {
+        for (route, copiers) in fetchable.sorted(by: { $0.key < $1.key })
+        where mayFetch(on: route) {
             // Do not long-poll while other partitions of this broker wait for their appends: the
             // poll would delay their next fetch.
-            fetch(copiers, from: address, mayLongPoll: !backlogged.contains(address))
+            fetch(copiers, on: route, mayLongPoll: !backlogged.contains(route))
         }
     }
 
@@ -207,15 +223,15 @@ final class MirrorFetcher {
 
     // MARK: Fetch requests
 
-    private func mayFetch(from address: SourceAddress) -> Bool {
-        switch brokers[address, default: .idle] {
+    private func mayFetch(on route: Route) -> Bool {
+        switch routes[route, default: .idle] {
         case .idle: isDueElseScheduleWakeUp(at: Int64(rateLimitEnd))
         case .delayed(let time): isDueElseScheduleWakeUp(at: max(time, Int64(rateLimitEnd)))
         case .fetching: false
         }
     }
 
-    private func fetch(_ ready: [PartitionCopier], from address: SourceAddress, mayLongPoll: Bool) {
+    private func fetch(_ ready: [PartitionCopier], on route: Route, mayLongPoll: Bool) {
         let alone = ready.first(where: \.needsOwnFetch)
         let copiers = alone.map { [$0] } ?? ready.sorted { $0.fetchRank < $1.fetchRank }
         let fetch = SourceFetch(
@@ -223,15 +239,15 @@ final class MirrorFetcher {
                 let cursor = copier.beginFetch()
                 return SourceFetch.Item(
                     attempt: copier.attempt, leader: cursor.leader, offset: cursor.fetchOffset)
-            }, sendTime: context.now)
+            }, sendTime: context.now, isolation: route.isolation)
         let size = Int32(clamping: min(settings.fetchBytes, max(settings.bytesPerSecond / 8, 1)))
         let wait = mayLongPoll && alone == nil ? Self.fetchWaitMax : Int32(Self.lingerTime)
         let sendTime = context.host.time
-        brokers[address] = .fetching
-        source.sendKeepingRawResponse(fetch.request(to: address, size: size, wait: wait)) {
+        routes[route] = .fetching
+        source.sendKeepingRawResponse(fetch.request(to: route.address, size: size, wait: wait)) {
             [self] result in
-            brokers[address] = .delayed(until: sendTime.milliseconds + Self.lingerTime)
-            processResult(result, of: fetch, from: address, sendTime: sendTime.wall)
+            routes[route] = .delayed(until: sendTime.milliseconds + Self.lingerTime)
+            processResult(result, of: fetch, on: route, sendTime: sendTime.wall)
         }
     }
 
@@ -239,7 +255,7 @@ final class MirrorFetcher {
 
     private func processResult(
         _ result: Result<(FetchResponse, SourceResponse), Fault>, of fetch: SourceFetch,
-        from address: SourceAddress, sendTime: Timestamp
+        on route: Route, sendTime: Timestamp
     ) {
         let copiers = fetch.items.map(\.attempt).filter(\.isCurrent).map(\.copier)
         for copier in copiers { copier.endFetch() }
@@ -248,23 +264,23 @@ final class MirrorFetcher {
             guard response.errorCode == .none else {
                 throw Fault(source: response.errorCode, about: "a fetch")
             }
-            delayNextFetch(from: address, size: raw.bytes.count, throttle: response.throttleTimeMs)
+            delayNextFetch(on: route, size: raw.bytes.count, throttle: response.throttleTimeMs)
             processAnswers(in: response, raw, to: fetch, sendTime: sendTime)
-            EmptyTail.check(among: copiers, from: address, of: source, in: context)
+            EmptyTail.check(among: copiers, from: route.address, of: source, in: context)
         } catch {
             for copier in copiers { copier.handleFetchFailure(error, at: context.now) }
         }
     }
 
     /// Applies the mirror's rate limit and the source's throttle time after a response.
-    private func delayNextFetch(from address: SourceAddress, size: Int, throttle: Int32) {
+    private func delayNextFetch(on route: Route, size: Int, throttle: Int32) {
         let duration = 1000 * Double(size) / Double(settings.bytesPerSecond)
         rateLimitEnd = max(rateLimitEnd, Double(context.now - Self.burstTimeMax)) + duration
         if throttle > 0 {
             let pause = Int64(min(throttle, Self.throttleTimeMax))
-            brokers[address] = .delayed(until: context.now + pause)
+            routes[route] = .delayed(until: context.now + pause)
         } else if size >= Self.largeResponseSize {
-            brokers[address] = .idle
+            routes[route] = .idle
         }
     }
 
@@ -299,17 +315,24 @@ final class MirrorFetcher {
             return copier.failAttempt(
                 Fault(source: data.errorCode, about: name).message, at: context.now)
         }
+        let isCommitted = copier.isolation == .committed
         guard (0...MirroredTopic.offsetMax).contains(data.highWatermark),
-            data.logStartOffset <= data.highWatermark
+            data.logStartOffset <= data.highWatermark,
+            !isCommitted || (0...data.highWatermark).contains(data.lastStableOffset)
         else {
             return copier.failAttempt(
                 "the source states impossible offsets of \(name)", at: context.now)
         }
         let bounds = Offset(max(0, data.logStartOffset))..<Offset(data.highWatermark)
+        let outcomes =
+            isCommitted
+            ? TransactionOutcomes(
+                before: Offset(data.lastStableOffset), aborted: data.abortedTransactions ?? [])
+            : nil
         let count = unsafe response.bytes.withUnsafeBytes { bytes in
             unsafe copier.enqueueRecords(
                 UnsafeRawBufferPointer(rebasing: bytes[answer.records]), bounds: bounds,
-                hadRoom: answer.hadRoom,
+                outcomes: outcomes, hadRoom: answer.hadRoom,
                 memoryReservation: response.memoryReservation, countMax: batchesLeft,
                 sendTime: sendTime,
                 at: context.host.time)
@@ -329,7 +352,7 @@ final class MirrorFetcher {
             copier.checkInvariants()
             guard case .fetching(let cursor) = copier.state else { continue }
             precondition(
-                brokers[cursor.leader.address] == .fetching,
+                routes[Route(of: copier, at: cursor)] == .fetching,
                 "\(copier.key) waits for \(cursor.leader.address), which has no fetch in flight")
         }
     }

@@ -155,6 +155,9 @@ final class PartitionCopier {
     /// A compacted topic may not: the latest value of a key can be of any age.
     var mayStartAtTime: Bool { attemptPosition.hasCopiedNothing && tombstones.retention == nil }
 
+    /// The isolation of the fetches, which is the same throughout a copy attempt.
+    var isolation: Isolation { tombstones.isBrief ? .committed : .uncommitted }
+
     /// Returns the source's end at the last fetch, or else the recorded one if the log lacks it.
     func sourceEnd(beyond logEnd: Offset) -> Offset? {
         catchUpTracker.sourceEnd ?? (recordedSourceEnd > logEnd ? recordedSourceEnd : nil)
@@ -210,13 +213,14 @@ final class PartitionCopier {
 
     /// Applies the topic's current state, which starts or ends the copying of the partition.
     func update(topic: ClusterState.Topic, tombstoneRetention: Int64?, isPaused: Bool) {
+        let formerIsolation = isolation
         self.topic = topic
         tombstones.retention = tombstoneRetention
-        tombstones.acceptTime = lastStop?.acceptTime.map { Timestamp(rawValue: $0) }
+        tombstones.lastStop = lastStop
         guard !isPaused, topic.mirror?.phase == .copying, lastStop?.holds != true else {
             return deactivate()
         }
-        if state == .inactive { transition(to: .readingPosition) }
+        if state == .inactive || isolation != formerIsolation { transition(to: .readingPosition) }
     }
 
     /// Ends the copying of the partition, and forgets any failure.
@@ -294,9 +298,12 @@ final class PartitionCopier {
 
     /// Begins the request that records the partition as stopped in the metadata log.
     private func beginStopProposal(of pending: PendingStop) -> Write {
-        let stop = MirrorStop(
+        var stop = MirrorStop(
             pending.kind, of: group.partition, at: pending.offset.rawValue,
             hasOpenTransaction: attemptPosition.hasOpenTransaction, pending.reason)
+        if stop.kind == .stale, stop.isAcceptable, tombstones.isBrief {
+            stop = stop.awaitingComparison()
+        }
         writeInFlight = .stopProposal(stop)
         return .stopProposal(stop)
     }
@@ -348,8 +355,8 @@ final class PartitionCopier {
 
     /// Ends the proposal to record the partition as stopped, whatever its result.
     ///
-    /// If the proposal was committed, the new cluster state deactivates the partition. Otherwise
-    /// the next copy attempt finds the same reason to stop.
+    /// If the proposal was committed, the new cluster state deactivates the partition, or lets it
+    /// pass its gaps. Otherwise the next copy attempt finds the same reason to stop.
     func endStopProposal(at now: Int64) {
         guard case .stopProposal(let stop) = writeInFlight.take() else {
             preconditionFailure("\(key) has proposed no stop")
@@ -439,13 +446,15 @@ final class PartitionCopier {
     ///
     /// - Parameters:
     ///   - bounds: The source's log start offset and high watermark.
+    ///   - outcomes: The transactions' outcomes, if the ``isolation`` is `committed`.
     ///   - hadRoom: Whether the source had to send a batch if it had one.
     ///   - sendTime: When the fetch was sent. The arrival time is not used, because a response may
     ///     be delayed long after the source has built it.
     /// - Returns: The number of queued batches.
     func enqueueRecords(
-        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, hadRoom: Bool,
-        memoryReservation: (any Sendable)?, countMax: Int, sendTime: Timestamp, at time: NodeTime
+        _ records: UnsafeRawBufferPointer, bounds: Range<Offset>, outcomes: TransactionOutcomes?,
+        hadRoom: Bool, memoryReservation: (any Sendable)?, countMax: Int, sendTime: Timestamp,
+        at time: NodeTime
     ) -> Int {
         needsOwnFetch = false
         outOfRange = nil
@@ -453,8 +462,8 @@ final class PartitionCopier {
         catchUpTracker.observe(sourceEnd: bounds.upperBound, at: sendTime)
         let isEmpty = unsafe records.isEmpty
         if !isEmpty { emptyTail = nil }
-        let tail =
-            isEmpty && hadRoom ? observeEmptyTail(upTo: bounds.upperBound, at: time) : nil
+        let readableEnd = outcomes?.end ?? bounds.upperBound
+        let tail = isEmpty && hadRoom ? observeEmptyTail(upTo: readableEnd, at: time) : nil
         if cursor.sourceStart > cursor.nextOffset {
             // The start may lie inside a batch, so skip no further than to the first fetched batch.
             // If the response has no batch, skip only if the source has none.
@@ -464,9 +473,10 @@ final class PartitionCopier {
             skipDeletedOffsets(to: min(first ?? start, start), at: time.milliseconds)
         }
         guard case .fetchable(let cursor) = state else { return 0 }
-        let allowsCompaction = !tombstones.isExceeded(
-            at: tail?.since.wall ?? time.wall, caughtUp: catchUpTracker.caughtUpTime)
-        let fetched =
+        let allowsCompaction = tombstones.allowsGap(
+            at: tail?.since.wall ?? time.wall, caughtUp: catchUpTracker.caughtUpTime,
+            hasOpenTransaction: attemptPosition.hasOpenTransaction)
+        var fetched =
             if let tail {
                 FetchedRecords(gap: tail.offsets, allowsCompaction: allowsCompaction)
             } else {
@@ -474,6 +484,7 @@ final class PartitionCopier {
                     records, after: cursor.nextOffset, allowsCompaction: allowsCompaction,
                     countMax: countMax)
             }
+        if let outcomes { fetched.decideTransactions(by: outcomes, after: cursor.nextOffset) }
         if let rejection = fetched.rejection, fetched.batches.isEmpty {
             stopOrFail(for: rejection, at: time.milliseconds)
             return 0

@@ -47,6 +47,7 @@ struct SourceFetch {
     let items: [Item]
     /// The monotonic time at which the request is sent, in milliseconds.
     let sendTime: Int64
+    var isolation = Isolation.uncommitted
 
     /// Builds the request for up to `size` bytes, which waits up to `wait` milliseconds for records.
     func request(to address: SourceAddress, size: Int32, wait: Int32) -> SourceRequest {
@@ -54,6 +55,7 @@ struct SourceFetch {
         request.minBytes = 1
         request.maxBytes = size
         request.maxWaitMs = wait
+        if isolation == .committed { request.isolationLevel = SourceClient.readCommitted }
         for (name, items) in SourceClient.groupByTopic(items, topic: \.attempt.copier.key.topic) {
             let id = TopicID(number: items[0].attempt.copier.topic.fetchTopicID)
             var topic = FetchRequest.FetchTopic()
@@ -71,7 +73,9 @@ struct SourceFetch {
         }
         // Version 13 names topics by id, so it cannot return the records of a recreated topic.
         let versionMax: Int16 = request.topics.allSatisfy { $0.topicId != .zero } ? 13 : 12
-        return SourceRequest(request, .fetch, 10...versionMax, to: address)
+        var fetch = SourceRequest(request, .fetch, 10...versionMax, to: address)
+        if isolation == .committed { fetch.lane = .copyingCommitted }
+        return fetch
     }
 
     /// Returns the answer for each item; an element is `nil` if the response leaves it out.

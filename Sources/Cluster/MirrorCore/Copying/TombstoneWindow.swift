@@ -5,52 +5,68 @@ internal import Records
 
 /// Decides whether a compacted source may have removed tombstones or markers that were not copied.
 ///
-/// That is possible once the partition has been behind for longer than `delete.retention.ms`. In two
-/// cases, a copy that takes longer must still be able to finish:
-/// - an operator has accepted the loss, and the partition has not caught up since;
-/// - the retention is so brief that no reader can keep up with it.
+/// That is possible once the partition has been behind for longer than `delete.retention.ms`. After an
+/// operator has accepted the loss, a copy that takes longer must still be able to finish. Until the
+/// partition has caught up, only an interruption then counts: the time since the last fetch whose
+/// transactions are all decided. A marker that is still needed was kept by the source at that time.
 ///
-/// In these cases only an interruption counts: the time since the last fetch whose transactions are
-/// all decided. A marker that is still needed was kept by the source at that time.
+/// No reader can keep up with a *brief* retention, so time decides nothing there. The partition copies
+/// only decided transactions, and needs no markers. Before its first gap it records that it may lack
+/// tombstones, and the promotion then requires a comparison of the keys.
 struct TombstoneWindow {
-    /// The milliseconds that stand in for a brief retention.
-    private static let interruptionMax: Int64 = 60_000
     /// The start of 1970, which stands in for the catch-up time of a partition that has never
     /// caught up.
     ///
     /// Such a partition is therefore assumed to have missed tombstones, unless the source keeps
     /// them practically forever.
     private static let neverCaughtUpTime = Timestamp(rawValue: 0)
+    private static let comparisonNote =
+        "a deleted key can stay here; cordwood mirror promote compares the records first"
 
     /// The source's `delete.retention.ms`; `nil` if it does not compact the topic.
     var retention: Int64?
-    /// When an operator last accepted a loss in the partition.
-    var acceptTime: Timestamp?
+    /// The partition's last stop, which an operator or the mirror may have accepted.
+    var lastStop: MirrorStop?
     /// Tracks the last fetch up to which all copied transactions are decided.
     private var progress = CatchUpTracker()
 
     /// Returns the warning about a topic whose source keeps tombstones only briefly, else `nil`.
     static func warning(about topic: String, retention: Int64?) -> String? {
-        guard let retention, retention <= MirroredTopic.briefRetentionMax else { return nil }
+        guard let retention, MirroredTopic.isBrief(retention) else { return nil }
         return
             "\(topic) has delete.retention.ms=\(retention), so its source can remove a tombstone "
-            + "before it is copied, and a deleted key can stay here; raise the setting at the source"
+            + "before it is copied, and \(comparisonNote)"
     }
 
-    private var isBrief: Bool { retention ?? .max <= MirroredTopic.briefRetentionMax }
+    /// Returns the warning about a copy that may lack tombstones, else `nil`.
+    static func warning(about topic: String, _ copy: MirroredTopic) -> String? {
+        guard copy.needsComparison else { return nil }
+        return warning(about: topic, retention: copy.tombstoneRetention)
+            ?? "\(topic) was copied while its source kept no tombstones, so \(comparisonNote)"
+    }
 
-    /// Whether a gap that is found at a time may hide a tombstone or a marker.
-    func isExceeded(at time: Timestamp, caughtUp: Timestamp?) -> Bool {
+    var isBrief: Bool { MirroredTopic.isBrief(retention) }
+
+    private var acceptTime: Timestamp? { lastStop?.acceptTime.map { Timestamp(rawValue: $0) } }
+
+    /// Whether the partition may pass over a gap that is found at a time.
+    func allowsGap(at time: Timestamp, caughtUp: Timestamp?, hasOpenTransaction: Bool) -> Bool {
+        // An open transaction was copied under a longer retention, and the gap may hide its marker.
+        isBrief
+            ? lastStop?.awaitsComparison == true && !hasOpenTransaction
+            : !isExceeded(at: time, caughtUp: caughtUp)
+    }
+
+    private func isExceeded(at time: Timestamp, caughtUp: Timestamp?) -> Bool {
         guard let retention else { return false }
         let since = [caughtUp, acceptTime, progress.caughtUpTime].compactMap(\.self).max()
-        let limit = isBrief ? Self.interruptionMax : retention
-        return time.milliseconds(since: since ?? Self.neverCaughtUpTime) > limit
+        return time.milliseconds(since: since ?? Self.neverCaughtUpTime) > retention
     }
 
     /// Records a fetch that was sent at a time, and has reached an offset.
     mutating func observe(fetchedEnd: Offset, at time: Timestamp, caughtUp: Timestamp?) {
         let isAccepted = acceptTime.map { caughtUp ?? Self.neverCaughtUpTime < $0 } ?? false
-        guard isBrief || isAccepted, !isExceeded(at: time, caughtUp: caughtUp) else { return }
+        guard isAccepted, !isExceeded(at: time, caughtUp: caughtUp) else { return }
         progress.observe(sourceEnd: fetchedEnd, at: time)
     }
 

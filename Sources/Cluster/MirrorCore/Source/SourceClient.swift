@@ -40,6 +40,8 @@ final class SourceClient {
 
     /// The `current_leader_epoch` of a request whose sender does not know the leader's epoch.
     static let unknownLeaderEpoch: Int32 = -1
+    /// Kafka's `isolation_level` for `read_committed`.
+    static let readCommitted: Int8 = 1
     /// The replica id that identifies the sender of a request as a consumer.
     private static let consumerReplicaID: Int32 = -1
 

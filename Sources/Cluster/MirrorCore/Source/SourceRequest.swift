@@ -26,6 +26,8 @@ package struct SourceRequest: Sendable {
     package enum Lane: Sendable {
         /// The fetches of the mirror, which wait for new records.
         case copying
+        /// The mirror's fetches of committed records, which must not wait behind the other fetches.
+        case copyingCommitted
         /// The fetches of `mirror verify`.
         case verifying
         case other

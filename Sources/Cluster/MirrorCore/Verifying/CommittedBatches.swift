@@ -38,23 +38,12 @@ package struct CommittedBatches: Sendable {
         if fetched.batches.isEmpty, case .invalid(let reason) = fetched.rejection {
             throw Fault(.unexpectedAnswer, "at the source, \(reason)")
         }
-        var upcoming = aborted.sorted { $0.firstOffset < $1.firstOffset }[...]
-        var aborting: Set<Int64> = []
+        var outcomes = TransactionOutcomes(before: end, aborted: aborted)
         for batch in fetched.batches where batch.offsets.lowerBound < end {
-            while let begun = upcoming.first, begun.firstOffset < batch.offsets.upperBound.rawValue
-            {
-                aborting.insert(begun.producerId)
-                upcoming.removeFirst()
-            }
             next = max(next, batch.offsets.upperBound)
-            guard let buffer = batch.buffer else { continue }
-            let header = unsafe BatchHeader(reading: buffer.bytes)
-            if unsafe TransactionOutcome(marker: buffer.bytes) == .abort {
-                aborting.remove(header.producerID)
-            }
-            let isAborted =
-                header.attributes.isTransactional && aborting.contains(header.producerID)
-            guard !header.attributes.isControl, !isAborted else { continue }
+            guard !outcomes.isAborted(batch), let buffer = batch.buffer,
+                unsafe !BatchHeader(reading: buffer.bytes).attributes.isControl
+            else { continue }
             unsafe bytes.append(contentsOf: buffer.bytes)
         }
     }

@@ -27,8 +27,6 @@ package struct SourceTopicReader {
     private static let waitMax: Int32 = 500
     /// The longest pause after a fetch, in milliseconds.
     private static let pauseMax: Int64 = 60_000
-    /// Kafka's `isolation_level` for `read_committed`.
-    private static let readCommitted: Int8 = 1
 
     private let topic: ClusterState.Topic
     private let mirror: Mirror
@@ -192,7 +190,7 @@ package struct SourceTopicReader {
         fetch.minBytes = 1
         fetch.maxBytes = size
         fetch.maxWaitMs = milliseconds
-        fetch.isolationLevel = Self.readCommitted
+        fetch.isolationLevel = SourceClient.readCommitted
         fetch.topics = [fetchTopic]
         var request = SourceRequest(fetch, .fetch, 10...12, to: leader.address)
         request.lane = .verifying

@@ -268,8 +268,8 @@ public nonisolated struct Cordwood_V1_MirrorGroupPosition: Sendable {
   /// Clears the value of `offset`. Subsequent reads from it will return its default value.
   public mutating func clearOffset() {self._offset = nil}
 
-  /// From harmless to harmful: "follows", "behind", "moved", "unknown", "left_out", "cut_off" or
-  /// "conflict".
+  /// From harmless to harmful: "follows", "behind", "moved", "unknown", "left_out", "cut_off",
+  /// "unconfirmed" or "conflict".
   public var state: String = String()
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -444,6 +444,9 @@ public nonisolated struct Cordwood_V1_MirrorTopic: Sendable {
 
   /// The ways in which the copy can differ from the source without stopping, as text for people.
   public var warnings: [String] = []
+
+  /// Whether the copy may lack tombstones, so that a promotion without `force` requires `comparisons`.
+  public var needsComparison: Bool = false
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -716,6 +719,27 @@ public nonisolated struct Cordwood_V1_PromoteTopicsRequest: Sendable {
 
   /// Whether to return the status without checking or changing anything.
   public var dryRun: Bool = false
+
+  /// The comparisons that the caller has made, as `cordwood mirror verify` does. Without `force`, each
+  /// topic with `needs_comparison` must have one that reaches the source's end.
+  public var comparisons: [Cordwood_V1_MirrorComparison] = []
+
+  public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  public init() {}
+}
+
+/// A comparison of a topic with its source that has found the same latest value for each key.
+public nonisolated struct Cordwood_V1_MirrorComparison: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// The topic's name.
+  public var topic: String = String()
+
+  /// For each partition, the offset at which the comparison has ended.
+  public var ends: [Int64] = []
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1454,7 +1478,7 @@ nonisolated extension Cordwood_V1_SkippedTopic: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension Cordwood_V1_MirrorTopic: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".MirrorTopic"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}phase\0\u{3}refused_settings\0\u{3}source_surplus\0\u{1}partitions\0\u{2}#warnings\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}phase\0\u{3}refused_settings\0\u{3}source_surplus\0\u{1}partitions\0\u{2}#warnings\0\u{4}d\u{1}needs_comparison\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1468,6 +1492,7 @@ nonisolated extension Cordwood_V1_MirrorTopic: SwiftProtobuf.Message, SwiftProto
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.sourceSurplus) }()
       case 5: try { try decoder.decodeRepeatedMessageField(value: &self.partitions) }()
       case 40: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
+      case 140: try { try decoder.decodeSingularBoolField(value: &self.needsComparison) }()
       default: break
       }
     }
@@ -1492,6 +1517,9 @@ nonisolated extension Cordwood_V1_MirrorTopic: SwiftProtobuf.Message, SwiftProto
     if !self.warnings.isEmpty {
       try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 40)
     }
+    if self.needsComparison != false {
+      try visitor.visitSingularBoolField(value: self.needsComparison, fieldNumber: 140)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1502,6 +1530,7 @@ nonisolated extension Cordwood_V1_MirrorTopic: SwiftProtobuf.Message, SwiftProto
     if lhs.sourceSurplus != rhs.sourceSurplus {return false}
     if lhs.partitions != rhs.partitions {return false}
     if lhs.warnings != rhs.warnings {return false}
+    if lhs.needsComparison != rhs.needsComparison {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1931,7 +1960,7 @@ nonisolated extension Cordwood_V1_SyncedOffset: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension Cordwood_V1_PromoteTopicsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".PromoteTopicsRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{1}force\0\u{1}gap\0\u{3}dry_run\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topics\0\u{1}force\0\u{1}gap\0\u{3}dry_run\0\u{2}H\u{2}comparisons\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1943,6 +1972,7 @@ nonisolated extension Cordwood_V1_PromoteTopicsRequest: SwiftProtobuf.Message, S
       case 2: try { try decoder.decodeSingularBoolField(value: &self.force) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.gap) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.dryRun) }()
+      case 140: try { try decoder.decodeRepeatedMessageField(value: &self.comparisons) }()
       default: break
       }
     }
@@ -1961,6 +1991,9 @@ nonisolated extension Cordwood_V1_PromoteTopicsRequest: SwiftProtobuf.Message, S
     if self.dryRun != false {
       try visitor.visitSingularBoolField(value: self.dryRun, fieldNumber: 4)
     }
+    if !self.comparisons.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.comparisons, fieldNumber: 140)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1969,6 +2002,42 @@ nonisolated extension Cordwood_V1_PromoteTopicsRequest: SwiftProtobuf.Message, S
     if lhs.force != rhs.force {return false}
     if lhs.gap != rhs.gap {return false}
     if lhs.dryRun != rhs.dryRun {return false}
+    if lhs.comparisons != rhs.comparisons {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension Cordwood_V1_MirrorComparison: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = _protobuf_package + ".MirrorComparison"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}topic\0\u{1}ends\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.topic) }()
+      case 2: try { try decoder.decodeRepeatedInt64Field(value: &self.ends) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.topic.isEmpty {
+      try visitor.visitSingularStringField(value: self.topic, fieldNumber: 1)
+    }
+    if !self.ends.isEmpty {
+      try visitor.visitPackedInt64Field(value: self.ends, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: Cordwood_V1_MirrorComparison, rhs: Cordwood_V1_MirrorComparison) -> Bool {
+    if lhs.topic != rhs.topic {return false}
+    if lhs.ends != rhs.ends {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

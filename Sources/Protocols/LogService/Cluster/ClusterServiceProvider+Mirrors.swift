@@ -123,9 +123,12 @@ extension ClusterServiceProvider {
                 "promote" + (message.force ? " by force with gap \(message.gap)" : "")
                     + Self.clause("topics", message.topics)
             ).dryRun(message.dryRun)
+            let ends = Dictionary(message.comparisons.map { ($0.topic, $0.ends) }) { first, _ in
+                first
+            }
             let result = try await broker(for: change, request.metadata, context).operateMirrors {
                 $0.promote(
-                    message.topics, isForced: message.force, gap: message.gap,
+                    message.topics, isForced: message.force, gap: message.gap, comparedEnds: ends,
                     isDryRun: message.dryRun, then: $1)
             }
             return .with {

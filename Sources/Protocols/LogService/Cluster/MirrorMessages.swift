@@ -119,6 +119,7 @@ extension Cordwood_V1_MirrorTopic {
         refusedSettings = topic.refusedSettings
         sourceSurplus = topic.sourceSurplus
         warnings = topic.warnings
+        needsComparison = topic.needsComparison
         partitions = topic.partitions.map(Cordwood_V1_MirrorPartition.init)
     }
 }

@@ -29,7 +29,13 @@ final class CopierFixture {
 
     let copier: PartitionCopier
     private(set) var now: Int64 = 0
-    private let topic: ClusterState.Topic
+    /// The source's `delete.retention.ms` from the next `resume` on.
+    var retention: Int64 = 60_000
+    /// The outcomes in the next fetch responses.
+    var outcomes: TransactionOutcomes?
+    var hasOpenTransaction = false
+    private var cluster = ClusterState()
+    private var topic: ClusterState.Topic { cluster.topics[0] }
 
     /// Creates the copier for a compacted topic, so the copier is not allowed to skip offsets that
     /// the source deletes.
@@ -39,11 +45,10 @@ final class CopierFixture {
             id: TopicID(high: 1, low: 1), name: "t", partitions: [ReplicaSet(voters: [1])],
             settings: [TopicOverride(name: "cleanup.policy", value: "compact")])
         let mirrored = MirroredTopic(source: "m", sourceID: 1, settings: [])
-        var cluster = ClusterState()
         cluster.apply(ClusterEvent(mirror: .add(mirror, producerIDGap: 1)))
         cluster.apply(ClusterEvent(mirror: .create(mirrored, creation)))
-        topic = cluster.topics[0]
-        copier = PartitionCopier(0, of: topic, term: Term(1), at: Timestamp(milliseconds: 0))
+        copier = PartitionCopier(
+            0, of: cluster.topics[0], term: Term(1), at: Timestamp(milliseconds: 0))
         apply(inputs)
     }
 
@@ -70,6 +75,15 @@ final class CopierFixture {
         }
     }
 
+    /// Begins the next write, and commits it to the metadata log if it proposes a stop.
+    func commitStop() -> MirrorStop? {
+        guard case .stopProposal(let stop) = copier.beginWrite() else { return nil }
+        cluster.apply(ClusterEvent(mirror: .stop(topic.id, stop)))
+        copier.endStopProposal(at: now)
+        apply([.resume])
+        return stop
+    }
+
     /// Applies inputs, and checks the invariants after each.
     func apply(_ inputs: [Input]) {
         for input in inputs {
@@ -86,13 +100,14 @@ final class CopierFixture {
             group: copier.group, term: Term(1), start: .zero, lastStableOffset: .zero,
             highWatermark: Offset(committed ?? end), end: Offset(end),
             mark: end == 0 ? nil : MirrorMark(caughtUp: Timestamp(milliseconds: 0)),
-            isSealed: false, hasOpenTransaction: false, obstacle: obstacle, takenCount: taken)
+            isSealed: false, hasOpenTransaction: hasOpenTransaction, obstacle: obstacle,
+            takenCount: taken)
     }
 
     private func apply(_ input: Input) {
         switch input {
-        case .resume: copier.update(topic: topic, tombstoneRetention: 60_000, isPaused: false)
-        case .pause: copier.update(topic: topic, tombstoneRetention: 60_000, isPaused: true)
+        case .resume: copier.update(topic: topic, tombstoneRetention: retention, isPaused: false)
+        case .pause: copier.update(topic: topic, tombstoneRetention: retention, isPaused: true)
         case .fail: copier.failAttempt("failed", at: now)
         case .step(let end, let committed, let taken, let obstacle):
             _ = copier.beginWrite()
@@ -119,7 +134,7 @@ final class CopierFixture {
         let time = NodeTime(wall: Timestamp(milliseconds: now), milliseconds: now)
         _ = batches.flatMap(\.bytes).withUnsafeBytes {
             copier.enqueueRecords(
-                $0, bounds: Offset(sourceStart)..<Offset(100), hadRoom: true,
+                $0, bounds: Offset(sourceStart)..<Offset(100), outcomes: outcomes, hadRoom: true,
                 memoryReservation: nil,
                 countMax: .max,
                 sendTime: time.wall, at: time)

@@ -3,6 +3,7 @@
 import Records
 import Testing
 
+@testable import ClusterCore
 @testable import MirrorCore
 
 @Suite("The time in which a mirror cannot have missed tombstones")
@@ -13,17 +14,17 @@ struct TombstoneWindowTests {
     ///
     /// - Parameter openOffset: The first offset of a transaction that never ends.
     private func stopsLongCopy(
-        retention: Int64, accepted: Int64? = nil, caughtUp: Int64 = 100, openOffset: Int64 = .max,
-        thenPausing pause: Int64 = 0
+        retention: Int64, accepted: Int64? = nil, caughtUp: Int64 = 100, openOffset: Int64 = .max
     ) -> Bool {
         var window = TombstoneWindow()
         window.retention = retention
-        window.acceptTime = accepted.map(time)
+        window.lastStop = MirrorStop(.stale, of: 0, "")
+        window.lastStop?.acceptTime = accepted.map { time($0).rawValue }
         for second: Int64 in 101...300 {
             window.observe(fetchedEnd: Offset(second), at: time(second), caughtUp: time(caughtUp))
             window.observe(decidedEnd: Offset(min(second, openOffset)))
         }
-        return window.isExceeded(at: time(301 + pause), caughtUp: time(caughtUp))
+        return !window.allowsGap(at: time(301), caughtUp: time(caughtUp), hasOpenTransaction: false)
     }
 
     @Test("a copy that takes longer than the retention stops")
@@ -35,18 +36,11 @@ struct TombstoneWindowTests {
         #expect(stopsLongCopy(retention: 5000, accepted: 99, caughtUp: 100))
     }
 
-    @Test("a retention of 0 stops a copy only after an interruption of a minute")
-    func brief() {
-        #expect(!stopsLongCopy(retention: 0, thenPausing: 59))
-        #expect(stopsLongCopy(retention: 0, thenPausing: 60))
-    }
-
     @Test("fetches after an interruption do not make up for it")
-    func interrupted() { #expect(stopsLongCopy(retention: 0, caughtUp: 1)) }
+    func interrupted() { #expect(stopsLongCopy(retention: 5000, accepted: 50, caughtUp: 1)) }
 
     @Test("a transaction that stays open stops the copy, since its marker may be gone")
     func openTransaction() {
-        #expect(stopsLongCopy(retention: 0, openOffset: 150))
         #expect(stopsLongCopy(retention: 5000, accepted: 100, caughtUp: 1, openOffset: 150))
     }
 }

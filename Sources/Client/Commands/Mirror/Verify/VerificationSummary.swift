@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
+internal import Faults
 internal import Records
 
 /// The output of `mirror verify`.
 struct VerificationSummary {
     private typealias Difference = RecordComparison.Difference
+
+    /// The most partitions and differences that a refusal names.
+    private static let refusalNotesMax = 5
 
     var reports: [PartitionVerifier.Report] = []
     /// The topics that could not be compared.
@@ -17,11 +21,28 @@ struct VerificationSummary {
         let byTopic = Dictionary(grouping: reports, by: \.topic).sorted { $0.key < $1.key }
         let table = Listing(byTopic.map { [.text("topic", $0.key)] + Self.counts(of: $0.value) })
         let verdict = isEqual ? "no record differs from the source" : "the verification has failed"
-        let notes =
-            reports.flatMap(Self.notes) + failures.map { "\($0.topic): not compared: \($0.reason)" }
         return MirrorText.sections([
             table.table(), HumanText.lines(notes.map { Listing.printable($0) } + [verdict]),
         ])
+    }
+
+    private var notes: [String] {
+        reports.flatMap(Self.notes(on:))
+            + failures.map { "\($0.topic): not compared: \($0.reason)" }
+    }
+
+    /// The reason to refuse a promotion, unless each key has the same latest value on both sides.
+    var promotionRefusal: Fault? {
+        let isComplete = reports.allSatisfy { $0.comparison.uncheckedCount == 0 }
+        guard !isEqual || !isComplete else { return nil }
+        let verdict = isEqual ? "may differ" : "differs"
+        let remedy = isComplete ? "Stop the producers" : "Raise delete.retention.ms"
+        return Fault(
+            .invalidArgument,
+            "the copy \(verdict) from its source, which may have removed tombstones before they "
+                + "were copied: \(notes.prefix(Self.refusalNotesMax).joined(separator: "; "))",
+            hint: "\(remedy) at the source, and delete the topic here, so that the mirror copies "
+                + "it again. Groups keep their offsets.")
     }
 
     var json: JSON {
