@@ -5,6 +5,7 @@ import concurrent.futures
 import copy
 import re
 import shlex
+import time
 import uuid
 
 import pytest
@@ -76,6 +77,38 @@ def test_a_trial_run_is_refused_until_it_is_overwritten(source, targets):
     assert group["state"] == "conflict" and "group reset" in group["remedy"]
 
 
+def test_only_a_group_that_runs_here_or_is_kept_counts_as_moved(source, target):
+    topic = mirror(source, target)
+    tried, kept, joined, assigned = groups = [f"{topic}.{name}" for name in "abcd"]
+    for group in groups:
+        source.commit(group, topic, 2)
+    # At the source, this group has no offset in the mirror's topic.
+    new = f"{topic}.e"
+    source.commit(new, source.topic(), 0)
+    target.run("mirror", "sync")
+    for group in (*groups, new):
+        target.commit(group, topic, 9)
+    target.run("mirror", "sync", "--group", kept, "--keep")
+
+    def promote():
+        with target.consumer(assigned) as one, concurrent.futures.ThreadPoolExecutor(1) as pool:
+            result = pool.submit(target.attempt, "mirror", "promote", topic)
+            while concurrent.futures.wait([result], 0.2).not_done:
+                one.commit(offsets=[TopicPartition(topic, 0, 9)], asynchronous=False)
+        return result.result()
+
+    with target.consumer(joined) as member:
+        member.subscribe([topic])
+        take(member, 1)
+        refusal = promote()
+        assert refusal.returncode > 0 and "skip 7 records" in refusal.stderr
+        assert re.findall(r'group "(.*?)"', refusal.stderr) == [tried, new]
+        target.run("mirror", "sync", "--group", tried, "--overwrite")
+        target.run("mirror", "sync", "--group", new, "--keep")
+        assert promote().returncode == 0
+    assert [target.committed(group, topic).offset for group in groups] == [2, 9, 9, 9]
+
+
 def test_the_status_compares_each_group(source, target):
     topic = mirror(source, target)
     moved, tried, late = (f"{topic}.{name}" for name in ("moved", "tried", "late"))
@@ -88,7 +121,7 @@ def test_the_status_compares_each_group(source, target):
     for group in (tried, late):
         source.commit(group, topic, 4)
     assert positions(target) == {
-        topic: (2, 2, "follows"), moved: (2, 9, "moved"), tried: (4, 9, "conflict"),
+        topic: (2, 2, "follows"), moved: (2, 9, "unconfirmed"), tried: (4, 9, "conflict"),
         late: (4, 9, "conflict"), unmatched: (2, None, "left_out")}
     assert re.search(rf"{tried} +consumer +{topic} +0 +4 +9 +conflict",
                      target.run("mirror", "status", "--groups"))
@@ -132,6 +165,21 @@ def test_a_consumer_without_membership_prevents_a_promotion(source, target):
     assert target.committed(topic, topic).offset == offset
 
 
+def test_a_consumer_that_commits_rarely_prevents_a_promotion(source, target):
+    topic = mirror(source, target)
+    target.wait_for_offset(topic, topic, 2)
+    source.commit(topic, topic, 3)
+    target.wait_for_offset(topic, topic, 3)
+    # The consumer's interval must exceed the promotion's quiet time of 5 s.
+    time.sleep(8)
+    source.commit(topic, topic, 4)
+    target.wait_for_offset(topic, topic, 4)
+    refusal = target.refusal("mirror", "promote", topic)
+    assert "at long intervals" in refusal
+    target.run(*shlex.split(re.search(r"cordwood (mirror sync .*'),", refusal)[1]))
+    target.run("mirror", "promote", topic)
+
+
 @pytest.mark.parametrize("count", [1, 3], ids=["standalone", "cluster"])
 def test_groups_keep_their_offsets_when_a_topic_is_copied_again(source, make_side, count):
     target = make_side(Cordwood, count, defining(source.kafka))
@@ -147,7 +195,7 @@ def test_groups_keep_their_offsets_when_a_topic_is_copied_again(source, make_sid
     source.commit(follower, topic, 4)
     eventually(lambda: not target.attempt("mirror", "resume", "old").returncode)
     wait_for_position(target, follower, 4, 4, "follows")
-    assert positions(target)[topic] == (2, 16, "moved")
+    assert positions(target)[topic] == (2, 16, "unconfirmed")
     assert [target.committed(group, topic).offset for group in (topic, local)] == [16, 5]
 
 
@@ -206,6 +254,8 @@ def test_a_share_group_keeps_its_start_offsets_and_settings(queue, make_side):
     wait_for_position(target, topic, 4, 8, "moved")
     worker.leave()
     copy_again(old, target, topic)
+    wait_for_position(target, topic, 4, 8, "unconfirmed")
+    target.run("mirror", "sync", "--group", topic, "--keep")
     wait_for_position(target, topic, 4, 8, "moved")
     assert moved(jobs, target).worker().take() == first_deliveries(8, 10)
 

@@ -189,11 +189,15 @@ def test_a_pipeline_moves_without_losing_or_repeating_a_record(source, make_side
 
         # `billing` moves with ten orders left, while `shop` still writes to the source.
         wait_until_copied(source, target)
+        # `audit` runs only now and then, so the operator confirms its move.
+        reader.follow("--group audit --keep")
         reader.follow("promote shop.invoices")
         shop(source, old, range(80, 100))
         billing(target, new, 20)
         wait_until_copied(source, target, [ORDERS])
-        reader.follow("promote shop.orders")
+        with Application(target, new) as running:
+            take(running.subscribe("billing", ORDERS), 1)
+            reader.follow("promote shop.orders")
         shop(target, new, range(100, 120))
         assert "no record differs" in reader.follow("mirror verify")
         states = re.findall(r"(?m)^\w+ +consumer .*\d +(\w+)", reader.follow("status old --groups"))

@@ -131,6 +131,7 @@ final class MirrorController {
             let last = known.offsetImporter.lastSuccess
             findings.append(.importAge(milliseconds: context.now - (last?.startTime ?? startTime)))
             findings.append(.groupCount(last?.groupCount ?? 0))
+            findings += known.offsetImporter.expectedCommits
         }
         return findings + known.topicWatcher.findings
     }

@@ -132,29 +132,54 @@ final class OffsetImportHandler {
         }
         let copying = context.state.topics.filter(context.state.takesImports)
         let topics = Dictionary(copying.map { ($0.id, $0) }) { first, _ in first }
+        let ids = Set(options.topics).intersection(topics.keys)
+        let keeps = options.policy == .keep
         gather(response.groups) { (group, done: @escaping Completion<Void>) in
-            if options.policy == .keep {
-                Self.confirmPositions(of: group, in: topics, at: coordinator, then: done)
-            } else {
-                let ids = Set(options.topics).intersection(topics.keys)
-                Steps { next in
-                    PositionHandler.readPositions(
-                        of: group.group, isShare: false, in: ids, at: coordinator, then: next)
-                }
-                .then { stored, next in
-                    Self.delete(stored, missingFrom: group, in: topics, at: coordinator, then: next)
-                }
-                .run(then: done)
+            Steps { next in
+                // Only a confirmation applies to the start offsets of a share group.
+                PositionHandler.readPositions(
+                    of: group.group, isShare: keeps && options.isShare, in: ids, at: coordinator,
+                    then: next)
             }
+            .map { stored in Self.positions(among: stored, missingFrom: group, in: topics) }
+            .then { (surplus, next: @escaping Completion<Void>) in
+                if keeps {
+                    Self.confirm(group, and: surplus, in: topics, at: coordinator, then: next)
+                } else {
+                    Self.delete(surplus, of: group.group, in: topics, at: coordinator, then: next)
+                }
+            }
+            .run(then: done)
         } then: { results in
             completion(values(of: results).map { _ in response })
         }
     }
 
-    private static func confirmPositions(
-        of group: GroupOffsets, in topics: [TopicID: ClusterState.Topic],
-        at coordinator: MirrorHost.Coordinator, then completion: @escaping Completion<Void>
+    /// The positions here in partitions in which the source's group has no offset.
+    private static func positions(
+        among stored: [StoredPosition], missingFrom group: GroupOffsets,
+        in topics: [TopicID: ClusterState.Topic]
+    ) -> [StoredPosition] {
+        let imported = Set(
+            group.entries.map { GroupPartition(topicID: $0.topic.number, partition: $0.partition) })
+        return stored.filter {
+            !imported.contains(GroupPartition(topicID: $0.topic.number, partition: $0.partition))
+                && topics[$0.topic]?.importsOffsets(of: Int($0.partition)) == true
+        }
+    }
+
+    /// Confirms a group's positions; those that the source lacks descend from offset 0.
+    private static func confirm(
+        _ group: GroupOffsets, and surplus: [StoredPosition],
+        in topics: [TopicID: ClusterState.Topic], at coordinator: MirrorHost.Coordinator,
+        then completion: @escaping Completion<Void>
     ) {
+        var group = group
+        group.entries += surplus.map {
+            GroupOffsets.Entry(
+                topic: $0.topic, partition: $0.partition, offset: .zero, metadata: "")
+        }
+        guard !group.entries.isEmpty else { return completion(.success(())) }
         var commit = offsetCommit(for: group, in: topics)
         commit.amendment = .confirm
         coordinator(.offsetCommit(commit)) { response in
@@ -168,21 +193,15 @@ final class OffsetImportHandler {
     ///
     /// The offsets of a topic that members read stay, as in the import.
     private static func delete(
-        _ stored: [StoredPosition], missingFrom group: GroupOffsets,
+        _ surplus: [StoredPosition], of group: String,
         in topics: [TopicID: ClusterState.Topic], at coordinator: MirrorHost.Coordinator,
         then completion: @escaping Completion<Void>
     ) {
-        let imported = Set(
-            group.entries.map { GroupPartition(topicID: $0.topic.number, partition: $0.partition) })
-        let entries = stored.compactMap { position -> OffsetDelete.Entry? in
-            let key = GroupPartition(topicID: position.topic.number, partition: position.partition)
-            guard let topic = topics[position.topic], !imported.contains(key),
-                topic.importsOffsets(of: Int(position.partition))
-            else { return nil }
-            return OffsetDelete.Entry(topic: topic.name, partition: position.partition)
+        let entries = surplus.map {
+            OffsetDelete.Entry(topic: topics[$0.topic]?.name ?? "", partition: $0.partition)
         }
         guard !entries.isEmpty else { return completion(.success(())) }
-        coordinator(.offsetDelete(OffsetDelete(groupID: group.group, entries: entries))) {
+        coordinator(.offsetDelete(OffsetDelete(groupID: group, entries: entries))) {
             response in
             guard case .offsetDelete(let answer) = response,
                 ([answer.error] + answer.errors).allSatisfy({

@@ -95,6 +95,7 @@ final class OffsetImporter {
     /// Whether the feature level is known to allow origins and share groups.
     private var tracksPositions = false
     private let shareSettings: ShareSettingsImporter
+    private var intervals = CommitIntervals()
 
     /// Creates the offset importer of a mirror.
     ///
@@ -105,6 +106,14 @@ final class OffsetImporter {
         self.context = context
         cacheResetTime = context.now
         shareSettings = ShareSettingsImporter(context)
+    }
+
+    /// The commits that are expected at the source, and that the quiet time of a promotion could miss.
+    var expectedCommits: [MirrorReport.Finding] {
+        // Frequent commits are seen once in each import, which can be a little late.
+        let polling = context.settings(of: name).offsetInterval * 3 / 2
+        return intervals.findings(
+            above: max(context.settings.promotionQuietTime, polling), at: context.now)
     }
 
     /// Imports the changed committed offsets of the mirror's consumer groups.
@@ -129,6 +138,8 @@ final class OffsetImporter {
         let round = ImportRound(
             context.nextImportRound(in: term), patterns: call.groups, isFull: true,
             policy: call.policy)
+        // An operator who names a group in `mirror sync` says that it has stopped at the source.
+        if call.topics.isEmpty { for group in call.groups { intervals.forget(group) } }
         runImport(round, topics: call.topics, then: completion)
     }
 
@@ -228,19 +239,32 @@ final class OffsetImporter {
         let names = Set(round.topics.keys)
         source.listGroups(matching: round.patterns) { [self] listed, fault in
             round.recordFailure(fault)
+            if !round.isFull, fault == nil { intervals.forgetAll(except: Set(listed.map(\.id))) }
             let groups = listed.filter { $0.kind != .share || tracksPositions }
             gather(groups) { [self] (group, done: @escaping Completion<GroupOffsets>) in
                 Steps { [self] next in
                     importSettings(of: group, for: round, from: source, then: next)
                 }
                 .then { _, next in source.fetchOffsets(of: group, in: names, then: next) }
-                .map { [self] offsets in offsetsToImport(offsets, of: group.id, in: round) }
+                .map { [self] (offsets: [SourceGroupReader.FetchedOffset]) -> GroupOffsets in
+                    noteIntervals(offsets, of: group)
+                    return offsetsToImport(offsets, of: group.id, in: round)
+                }
                 .run(then: done)
             } then: { results in
                 round.recordFailure(in: results)
                 completion(.success(results.compactMap(\.value)))
             }
         }
+    }
+
+    private func noteIntervals(
+        _ offsets: [SourceGroupReader.FetchedOffset], of group: SourceGroupReader.Group
+    ) {
+        guard group.hasMembers == false, group.kind != .share else {
+            return intervals.forget(group.id)
+        }
+        intervals.observe(offsets, of: group.id, at: context.now)
     }
 
     private func importSettings(
@@ -341,9 +365,9 @@ final class OffsetImporter {
     {
         var calls: [ImportOffsetsCall] = []
         var unfilled: [Destination: (index: Int, size: Int)] = [:]
-        let overwrites = round.policy == .overwrite
-        let topics = overwrites ? round.topics.values.map(\.id).sorted() : []
-        for group in groups where !group.entries.isEmpty || overwrites {
+        let decides = round.policy != .report
+        let topics = decides ? round.topics.values.map(\.id).sorted() : []
+        for group in groups where !group.entries.isEmpty || decides {
             let destination = Destination(
                 groupsPartition: context.groupsPartition(of: group.group),
                 isShare: round.shareGroups.contains(Array(group.group.utf8)))

@@ -88,7 +88,8 @@ struct PositionHandler {
                         StoredPosition(
                             topic: id, partition: row.partition, offset: committed.offset,
                             isHeld: committed.importRound == nil || topic.isInUse,
-                            origin: committed.origin))
+                            origin: committed.origin, hasMembers: topic.isInUse,
+                            commitTime: committed.commitTime))
                 }
             }
             completion(.success(positions))

@@ -16,6 +16,8 @@ package struct InventoryGroup: Sendable {
     enum Activity: Sendable, Equatable {
         case members(topic: String)
         case commits(InventoryPosition, from: Int64?)
+        /// The group has committed at long intervals without members, and the next commit is not overdue.
+        case expectedCommit(topic: String, milliseconds: Int64)
     }
 
     private static let stopHint =
@@ -71,19 +73,26 @@ package struct InventoryGroup: Sendable {
             return "Let the group catch up at the source, or repeat mirror add with --groups that "
                 + "leave it out."
         }
+        if state == .unconfirmed {
+            return "If the group has moved here, start its consumers here, or run: \(syncCommand) "
+                + "--keep. After a trial run, run: \(syncCommand) --overwrite."
+        }
         guard state == .conflict else { return nil }
         // An overwrite would miss these conflicts, and rewind the group in its other topics.
         guard positions.contains(where: { $0.state == .conflict && !$0.isBeyondImports }) else {
             return "Stop the group's consumers at the source. In a promoted or diverged "
                 + "partition, only cordwood group reset changes the offset here."
         }
+        return "After a trial run, stop the group's consumers here and run: \(syncCommand) "
+            + "--overwrite. If the group has moved here for good, use --keep instead."
+    }
+
+    private var syncCommand: String {
         let isPlain = id.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != UInt8(ascii: "'") }
         let pattern =
             isPlain && !id.isEmpty && !id.contains("*") && !id.hasPrefix("!")
             ? "'\(id)'" : "PATTERN"
-        return "After a trial run, stop the group's consumers here and run: cordwood mirror sync "
-            + "\(mirror) --group \(pattern) --overwrite. If the group has moved here for good, "
-            + "use --keep instead."
+        return "cordwood mirror sync \(mirror) --group \(pattern)"
     }
 
     /// The reason why the group prevents a promotion that has just imported its offsets.
@@ -101,8 +110,16 @@ package struct InventoryGroup: Sendable {
                 "\(name) still commits in \(position.topic)-\(position.partition) at the source, "
                     + "from \(former.map { "offset \($0)" } ?? "no offset") to \(position.sourceOffset ?? 0)",
                 hint: Self.stopHint)
+        case .expectedCommit(let topic, let milliseconds):
+            return Fault(
+                .invalidArgument,
+                "\(name) commits in \(topic) at the source at long intervals and without members, "
+                    + "so it may still consume there",
+                hint: "Stop its consumers at the source. Then run \(syncCommand), or try again in "
+                    + "\(milliseconds / 1000 + 1) s.")
         case nil:
-            if state == .cutOff, hasStartTime, let consequence = positionConsequence {
+            let isRefused = state == .unconfirmed || state == .cutOff && hasStartTime
+            if isRefused, let consequence = positionConsequence {
                 return Fault(.invalidArgument, "\(name) \(consequence)", hint: remedy)
             }
             guard let position = first(.conflict) ?? first(.behind) else { return nil }
@@ -125,6 +142,18 @@ package struct InventoryGroup: Sendable {
             })
         else { return }
         activity = .commits(changed, from: before[changed.key])
+    }
+
+    /// Counts the group as moved if it has committed here since an earlier inventory.
+    mutating func noteLocalCommits(since earlier: InventoryGroup?) {
+        let pairs = (earlier?.positions ?? []).map { ($0.key, $0.commitTime) }
+        let before = Dictionary(pairs) { first, _ in first }.compactMapValues(\.self)
+        let unconfirmed = positions.indices.filter { positions[$0].state == .unconfirmed }
+        let isRunning = unconfirmed.contains { index in
+            before[positions[index].key].map { $0 != positions[index].commitTime } ?? false
+        }
+        guard isRunning else { return }
+        for index in unconfirmed { positions[index].state = .moved }
     }
 
     /// Names the jobs that a share group has finished after its start offsets.
@@ -150,6 +179,10 @@ package struct InventoryGroup: Sendable {
         if let position = first(.conflict) {
             return "\(position.comparison): it has been used in both clusters, and consumers that "
                 + "move here \(position.harm)"
+        }
+        if let position = first(.unconfirmed) {
+            return "\(position.comparison), and does not run here: if the offsets here are from a "
+                + "trial run, its consumers would \(position.harm)"
         }
         if let position = first(.cutOff) {
             return "has yet to consume offsets \(position.missing.lowerBound) to "

@@ -19,6 +19,8 @@ package struct InventoryPosition: Sendable, Equatable {
         case leftOut = "left_out"
         /// The source still has records from the offset on, but the copy begins later.
         case cutOff = "cut_off"
+        /// Consumers here have advanced and stopped, which a move and a trial run have in common.
+        case unconfirmed
         /// The group has gone different ways in the two clusters.
         case conflict
     }
@@ -39,6 +41,8 @@ package struct InventoryPosition: Sendable, Equatable {
     package var state: State
     /// Whether the partition is promoted or diverged, so that no import changes the offset here.
     var isBeyondImports = false
+    /// When the offset here was stored; `nil` if the group has none, or it is unknown.
+    private(set) var commitTime: Timestamp?
     /// In the state `cutOff`, the offsets that the group has yet to consume, and that the copy lacks.
     private(set) var missing: Range<Int64> = 0..<0
 
@@ -55,16 +59,22 @@ package struct InventoryPosition: Sendable, Equatable {
         case .missing: state = pending
         case .stored(let stored):
             offset = stored.offset.rawValue
+            commitTime = stored.commitTime
             state = Self.state(of: stored, source: source, pending: pending)
+            // An operator can decide only a position that the mirror imports.
+            if state == .unconfirmed, !isImported { state = .moved }
         }
     }
 
     private static func state(of stored: StoredPosition, source: Int64?, pending: State) -> State {
         let offset = stored.offset.rawValue
         guard stored.isHeld else { return offset == source ? .follows : pending }
-        guard let source, source != offset else { return .moved }
-        guard let origin = stored.origin, origin.offset.rawValue == source else { return .conflict }
-        return offset > source || origin.isConfirmed ? .moved : .conflict
+        let isConfirmed = stored.origin?.isConfirmed == true
+        let advanced: State = isConfirmed || stored.hasMembers ? .moved : .unconfirmed
+        guard let source else { return offset > 0 ? advanced : .moved }
+        guard source != offset else { return .moved }
+        guard stored.origin?.offset.rawValue == source else { return .conflict }
+        return offset > source || isConfirmed ? advanced : .conflict
     }
 
     /// Takes the offsets that the source has below the start of the copy.

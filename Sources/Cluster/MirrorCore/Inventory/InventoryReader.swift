@@ -40,6 +40,8 @@ final class InventoryReader {
     private var omitted: [TopicPartition: Range<Int64>] = [:]
     private var groups: [SourceGroup] = []
     private var ends: [TopicPartition: Result<Offset, Fault>] = [:]
+    /// By group and topic, the milliseconds for which the controller expects another commit.
+    private var expectedCommits: [String: [String: Int64]] = [:]
     /// The reason why this cluster does not track positions; `nil` if it does.
     private var lowLevel: Fault?
 
@@ -71,7 +73,7 @@ final class InventoryReader {
                 readSourceGroups(then: next)
             }
             .then { [self] _, next in readEnds(then: next) }
-            .then { [self] _, next in readCopyStarts(then: next) }
+            .then { [self] _, next in readReport(then: next) }
             .then { [self] _, next in readOmitted(then: next) }
             .then { [self] _, next in compareGroups(then: next) }
             .map { [self] _ in inventory }
@@ -147,12 +149,18 @@ final class InventoryReader {
         }
     }
 
-    private func readCopyStarts(then completion: @escaping Completion<Void>) {
+    /// Reads the starts of the copies, and the commits that the controller expects.
+    private func readReport(then completion: @escaping Completion<Void>) {
         guard !copies.isEmpty else { return completion(.success(())) }
         Steps { [self] next in
             CombinedMirrorReport.read(of: namesByID.keys.sorted(), in: context, then: next)
         }
         .map { [self] report in
+            for entry in report.findings where entry.mirror == mirror.name {
+                guard case .expectedCommit(let group, let topic, let milliseconds) = entry.finding
+                else { continue }
+                expectedCommits[group, default: [:]][topic] = milliseconds
+            }
             for (name, copy) in copies {
                 for (number, progress) in report.progress(of: copy).enumerated() {
                     let key = TopicPartition(topic: name, partition: Int32(number))
@@ -274,9 +282,12 @@ final class InventoryReader {
             }
         }
         for (key, position) in here where position.isHeld && entry.failure == nil {
+            let isImported = entry.isSelected && imports(key, isShare: isShare)
             entry.positions.append(
-                InventoryPosition(key, source: nil, here: .stored(position), isImported: false))
+                InventoryPosition(key, source: nil, here: .stored(position), isImported: isImported)
+            )
         }
+        entry.activity = entry.activity ?? expectedCommit(of: entry)
         entry.positions.sort { $0.key < $1.key }
         entry.noteFinished(finishedCounts)
         if entry.kind == .streams {
@@ -284,6 +295,18 @@ final class InventoryReader {
                 "needs group.protocol=classic here, where it continues from the same offsets")
         }
         return entry
+    }
+
+    /// The commit that the controller expects of a group in a topic that it has not finished.
+    private func expectedCommit(of group: InventoryGroup) -> InventoryGroup.Activity? {
+        guard let expected = expectedCommits[group.id.shortened] else { return nil }
+        for position in group.positions {
+            guard let milliseconds = expected[position.topic], let offset = position.sourceOffset,
+                let end = ends[position.key]?.value, offset < end.rawValue
+            else { continue }
+            return .expectedCommit(topic: position.topic, milliseconds: milliseconds)
+        }
+        return nil
     }
 
     private func positions(of group: StoredGroup?) -> [TopicPartition: StoredPosition] {

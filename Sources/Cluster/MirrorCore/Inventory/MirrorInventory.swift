@@ -24,13 +24,15 @@ package struct MirrorInventory: Sendable {
 
     package init() {}
 
-    /// Marks the groups whose offsets at the source differ from those in an earlier inventory.
+    /// Marks the groups that have committed in either cluster since an earlier inventory.
     ///
     /// Consumers that assign themselves partitions are no members, and show only by their commits.
     mutating func noteCommits(since earlier: MirrorInventory) {
         let known = Dictionary(earlier.groups.map { (Array($0.id.utf8), $0) }) { first, _ in first }
         for index in groups.indices {
-            groups[index].noteCommits(since: known[Array(groups[index].id.utf8)])
+            let former = known[Array(groups[index].id.utf8)]
+            groups[index].noteCommits(since: former)
+            groups[index].noteLocalCommits(since: former)
         }
         failure = failure ?? earlier.failure
     }

@@ -198,7 +198,7 @@ package final class MirrorNode {
                 failures.append(
                     "mirror \(entry.mirror): topic \(topic) is promoted, but still grows at the source"
                 )
-            case .notCopied, .refusedSetting, .groupCount: break
+            case .notCopied, .refusedSetting, .groupCount, .expectedCommit: break
             }
         }
         next.failures = Array(Set(failures).sorted().prefix(Self.failuresMax))

@@ -10,7 +10,7 @@ internal import ClusterCore
 /// - the kind of finding (u8)
 /// - the mirror's name (string)
 /// - the topic's name (string)
-/// - the reason (string)
+/// - the reason, or the id of a group (string)
 /// - a count or a duration, depending on the kind (i64)
 ///
 /// Every kind of finding has all fields, so that a server can skip a kind that a later release has
@@ -18,6 +18,7 @@ internal import ClusterCore
 struct EncodedFinding: ByteCodable {
     private enum Kind: UInt8 {
         case failure, notCopied, refusedSetting, grownAfterPromotion, importAge, groupCount
+        case expectedCommit
     }
 
     private var kind: UInt8
@@ -51,6 +52,11 @@ struct EncodedFinding: ByteCodable {
         case .groupCount(let count):
             kind = Kind.groupCount.rawValue
             number = Int64(count)
+        case .expectedCommit(let group, let topic, let milliseconds):
+            kind = Kind.expectedCommit.rawValue
+            self.topic = topic
+            reason = group
+            number = milliseconds
         }
     }
 
@@ -65,6 +71,7 @@ struct EncodedFinding: ByteCodable {
             case .grownAfterPromotion: .grownAfterPromotion(topic: topic, offsetCount: number)
             case .importAge: .importAge(milliseconds: number)
             case .groupCount: .groupCount(Int(number))
+            case .expectedCommit: .expectedCommit(group: reason, topic: topic, milliseconds: number)
             }
         return MirrorReport.MirrorFinding(mirror: mirror, finding: finding)
     }

@@ -156,7 +156,7 @@ struct ImportOffsetsCall: PeerCall {
     struct Options: Sendable {
         var isShare: Bool
         var policy: ConflictPolicy
-        /// The topics in which an overwrite also removes the offsets that the source lacks.
+        /// The topics in which the policy also applies to the offsets that the source lacks.
         var topics: [TopicID]
     }
 

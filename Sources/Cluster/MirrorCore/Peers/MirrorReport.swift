@@ -86,6 +86,8 @@ struct MirrorReport: ByteCodable {
         case importAge(milliseconds: Int64)
         /// The number of consumer groups in the last successful import of committed offsets.
         case groupCount(Int)
+        /// A group without members may commit in a topic at the source again within this time.
+        case expectedCommit(group: String, topic: String, milliseconds: Int64)
     }
 
     /// The progress of each mirrored partition that the server leads.

@@ -67,8 +67,8 @@ extension StoredGroup: ByteCodable {
 
 /// A committed offset or a share group's start offset in this cluster.
 ///
-/// It is encoded as a topic id, an i32 partition, an i64 offset, a u8 (1 if it is held) and an
-/// optional origin.
+/// It is encoded as a topic id, an i32 partition, an i64 offset, a u8 (1 if it is held), an
+/// optional origin, a u8 (1 if members read the topic) and the i64 time of the commit.
 struct StoredPosition: Sendable, Equatable {
     var topic: TopicID
     var partition: Int32
@@ -76,6 +76,10 @@ struct StoredPosition: Sendable, Equatable {
     /// Whether imports leave the offset alone: a client has stored it, or members read the topic.
     var isHeld: Bool
     var origin: MirrorOrigin?
+    /// Whether members of the group read the topic in this cluster.
+    var hasMembers: Bool
+    /// When the offset was stored; a share group has no such time.
+    var commitTime: Timestamp
 }
 
 extension StoredPosition: ByteCodable {
@@ -86,6 +90,8 @@ extension StoredPosition: ByteCodable {
         offset = Offset(try reader.read(Int64.self))
         isHeld = try reader.read()
         origin = try reader.read()
+        hasMembers = try reader.read()
+        commitTime = Timestamp(rawValue: try reader.read())
     }
 
     func append(to bytes: inout [UInt8]) {
@@ -94,6 +100,8 @@ extension StoredPosition: ByteCodable {
         bytes.write(offset)
         bytes.write(isHeld)
         bytes.write(origin)
+        bytes.write(hasMembers)
+        bytes.write(commitTime.rawValue)
     }
 }
 

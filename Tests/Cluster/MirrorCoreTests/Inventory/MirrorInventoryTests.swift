@@ -12,12 +12,13 @@ import Testing
 struct MirrorInventoryTests {
     private func position(
         source: Int64?, here: Int64?, isHeld: Bool = true, origin: MirrorOrigin? = nil,
-        isImported: Bool = true
+        isImported: Bool = true, hasMembers: Bool = true, commitTime: Int64 = 1
     ) -> InventoryPosition {
         let stored = here.map {
             StoredPosition(
                 topic: TopicID(high: 1, low: 1), partition: 0, offset: Offset($0), isHeld: isHeld,
-                origin: origin)
+                origin: origin, hasMembers: isHeld && hasMembers,
+                commitTime: Timestamp(rawValue: commitTime))
         }
         return InventoryPosition(
             TopicPartition(topic: "t", partition: 0), source: source,
@@ -59,6 +60,41 @@ struct MirrorInventoryTests {
         let confirmed = MirrorOrigin(Offset(100), isConfirmed: true)
         #expect(position(source: 100, here: 50, origin: confirmed).state == .moved)
         #expect(position(source: 101, here: 50, origin: confirmed).state == .conflict)
+    }
+
+    @Test("a group that is ahead and does not run here may be a trial run, and is refused")
+    func unconfirmed() throws {
+        let stopped = position(source: 100, here: 800, origin: origin, hasMembers: false)
+        let fault = try #require(inventory(stopped).refusal)
+        #expect(fault.message.hasSuffix("from a trial run, its consumers would skip 700 records"))
+        #expect(fault.hint?.contains("--group 'g0' --keep") == true)
+        #expect(position(source: nil, here: 800, hasMembers: false).state == .unconfirmed)
+    }
+
+    @Test("a stopped group has moved if an operator says so, or if it can skip nothing")
+    func stoppedGroups() {
+        let confirmed = MirrorOrigin(Offset(100), isConfirmed: true)
+        let positions = [
+            position(source: 100, here: 800, origin: confirmed, hasMembers: false),
+            position(source: 100, here: 100, origin: origin, hasMembers: false),
+            position(source: nil, here: 0, hasMembers: false),
+            position(source: 100, here: 800, origin: origin, isImported: false, hasMembers: false),
+        ]
+        #expect(positions.map(\.state) == [.moved, .moved, .moved, .moved])
+    }
+
+    @Test("a group without members runs here if it commits between two inventories")
+    func localCommits() {
+        func found(at time: Int64) -> MirrorInventory {
+            inventory(
+                position(
+                    source: 100, here: 800, origin: origin, hasMembers: false, commitTime: time))
+        }
+        for (time, isRefused) in [(Int64(1), true), (2, false)] {
+            var later = found(at: time)
+            later.noteCommits(since: found(at: 1))
+            #expect((later.refusal != nil) == isRefused)
+        }
     }
 
     @Test("a refusal names the group, the harm and the remedy")

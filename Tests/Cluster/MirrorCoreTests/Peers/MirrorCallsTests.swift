@@ -80,12 +80,15 @@ struct MirrorCallsTests {
             "05 00000001 0001 67 00000001 \(idHex)")
         let position = StoredPosition(
             topic: id, partition: 3, offset: Offset(9), isHeld: true,
-            origin: MirrorOrigin(Offset(4)))
+            origin: MirrorOrigin(Offset(4)), hasMembers: true, commitTime: Timestamp(rawValue: 6))
         check(
             MirrorPositionsCall.Response(groups: [
                 StoredGroup(isShare: false, positions: [position])
             ]),
-            "00000001 01 00 00000001 \(idHex) 00000003 0000000000000009 01 01 0000000000000004 00")
+            """
+            00000001 01 00 00000001 \(idHex) 00000003 0000000000000009 01 01 0000000000000004 00
+            01 0000000000000006
+            """)
         check(InheritPositionsCall(groupsPartition: 5, deleted: id), "05 \(idHex)")
     }
 
@@ -162,6 +165,10 @@ struct MirrorCallsTests {
         "every kind of finding in a mirror's status report has the same fields on the wire",
         arguments: [
             (MirrorReport.Finding.failure(reason: "r"), "00 0001 6d 0000 0001 72 0000000000000000"),
+            (
+                .expectedCommit(group: "g", topic: "t", milliseconds: 2),
+                "06 0001 6d 0001 74 0001 67 0000000000000002"
+            ),
             (.notCopied(topic: "t", reason: "r"), "01 0001 6d 0001 74 0001 72 0000000000000000"),
             (
                 .refusedSetting(topic: "t", reason: "r"),
