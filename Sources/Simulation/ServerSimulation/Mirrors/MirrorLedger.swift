@@ -37,6 +37,8 @@ final class MirrorLedger {
     private var written: Set<RaftGroupID> = []
     private var acknowledged: [RaftGroupID: [Entry]] = [:]
     private var localCommits: Set<TopicID> = []
+    /// By topic, the start times of the promotions without force that are not known to be refused.
+    private var promotionStarts: [String: [Int64]] = [:]
     private var imports: [Location: (term: Term, round: UInt64)] = [:]
 
     init(of source: SimulatedSource, in world: World) {
@@ -70,6 +72,13 @@ final class MirrorLedger {
 
     func notePromotions() {
         for topic in topics { mirrored[topic.id] = topic.mirror ?? mirrored[topic.id] }
+    }
+    func notePromotion(of topic: String, at start: Int64) {
+        promotionStarts[topic, default: []].append(start)
+    }
+    func noteRefusedPromotion(of topic: String, at start: Int64) {
+        guard let index = promotionStarts[topic]?.firstIndex(of: start) else { return }
+        promotionStarts[topic]?.remove(at: index)
     }
     func noteLocalCommit(in topic: TopicID) { localCommits.insert(topic) }
     func hasWritten(to group: RaftGroupID) -> Bool { written.contains(group) }
@@ -226,7 +235,9 @@ final class MirrorLedger {
                 world.timeline.mark(promotion.isForced ? .promotionForced : .mirrorPromoted)
                 guard !promotion.isForced, original.isLeft else { continue }
                 try checkOffsets(of: topic, original)
-                if !mayHaveLost { try application(of: topic)?.checkPosition(in: topic) }
+                guard !mayHaveLost else { continue }
+                let start = promotionStarts[topic.name]?.first ?? .max
+                try application(of: topic)?.checkPosition(in: topic, promotedFrom: start)
             } catch {
                 world.timeline.fail(error.text)
             }
@@ -321,12 +332,18 @@ final class MirrorLedger {
             try expect(original.isLeft, "was promoted beside clients at the source")
         }
         guard original.tombstoneRetention == nil else {
-            guard stop == nil, !world.hasClockJumped, replica.log.mirrorMark != nil,
+            guard stop?.awaitsComparison != false, !world.hasClockJumped,
+                replica.log.mirrorMark != nil,
                 !accepted.contains(replica.group)
             else { return }
             let found = Self.values(actual.filter { $0.offset >= trimmed })
             let wanted = Self.values(expected.filter { $0.offset >= trimmed })
-            return try expect(found == wanted, "has the values \(found), not \(wanted)")
+            // Until its promotion, a copy that awaits a comparison may still have deleted keys.
+            let mayKeepKeys =
+                mirror.promotion == nil
+                && (stop != nil || !isIntact && original.tombstoneRetention == 0)
+            let isRight = zip(found, wanted).allSatisfy { $0 == $1 || mayKeepKeys && $1 == nil }
+            return try expect(isRight, "has the values \(found), not \(wanted)")
         }
         let hasMissed = replica.log.mirrorMark?.missed.isEmpty == false
         if hasMissed { world.timeline.mark(.mirrorMissed) }
@@ -369,10 +386,28 @@ final class MirrorLedger {
     func note(_ state: ClusterState) {
         for topic in state.topics {
             if topic.mirror != nil { application(of: topic)?.note(topic) }
-            for stop in topic.mirror?.stops ?? [] where !stop.holds {
+            for stop in topic.mirror?.stops ?? [] where !stop.holds && !stop.awaitsComparison {
                 accepted.insert(RaftGroupID(topic: topic.id, partition: Int(stop.partition ?? 0)))
             }
         }
+    }
+
+    /// Stands in for `mirror verify`: the ends of a copy whose keys have the source's values, else `nil`.
+    func comparedEnds(of topic: ClusterState.Topic) -> [Int64]? {
+        guard let original = original(of: topic) else { return nil }
+        var ends: [Int64] = []
+        for (number, log) in zip(0..<topic.partitionCount, original.logs) {
+            let group = RaftGroupID(topic: topic.id, partition: number)
+            let trimmed = world.records.trims[group]?.rawValue ?? 0
+            // A log that cannot be read is not compared.
+            guard let leader = replicas(of: group).first(where: \.isReady),
+                let copied = try? entries(of: leader, .committed),
+                Self.values(copied.filter { $0.offset >= trimmed })
+                    == Self.values(log.committed.filter { $0.offset >= trimmed })
+            else { return nil }
+            ends.append(leader.log.highWatermark.rawValue)
+        }
+        return ends
     }
 
     /// The last value of each key.

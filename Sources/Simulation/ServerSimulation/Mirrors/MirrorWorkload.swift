@@ -126,7 +126,8 @@ final class MirrorWorkload {
         }
     }
 
-    private func promote(_ topic: ClusterState.Topic, isForced: Bool) {
+    private func promote(_ topic: ClusterState.Topic, isForced: Bool, comparedEnds: [Int64]? = nil)
+    {
         // An operator who forgets the clients at the source is refused.
         if !isForced, world.isCalm || random.happens(percent: 80),
             let original = source.topics.first(where: { $0.name == topic.name })
@@ -136,12 +137,30 @@ final class MirrorWorkload {
             if !wasLeft { ledger.applications.first { $0.original === original }?.linger() }
         }
         let gap: Int64 = isForced ? random.pick([0, 0, 5, 1 << 33]) : 0
+        let compared = comparedEnds.map { [topic.name: $0] } ?? [:]
+        let start = world.timeline.now
+        if !isForced { ledger.notePromotion(of: topic.name, at: start) }
         command("promote \(topic.name), forced: \(isForced)") {
-            $0.promote([topic.name], isForced: isForced, gap: gap, isDryRun: false, then: $1)
+            $0.promote(
+                [topic.name], isForced: isForced, gap: gap, comparedEnds: compared, isDryRun: false,
+                then: $1)
         } then: { (_: MirrorCommands.PromotionResult) in
         } orElse: { [self] fault in
+            if !isForced, fault.code == .invalidArgument {
+                ledger.noteRefusedPromotion(of: topic.name, at: start)
+            }
             resolveConflicts(named: fault, in: topic)
         }
+    }
+
+    /// Promotes a topic that has caught up, by force if it has stopped or has kept a deleted key.
+    private func promoteAtRest(_ topic: ClusterState.Topic) {
+        let isStopped = topic.mirror?.stops.contains(where: \.holds) == true
+        guard !isStopped, topic.mirror?.needsComparison == true else {
+            return promote(topic, isForced: isStopped)
+        }
+        let ends = ledger.comparedEnds(of: topic)
+        promote(topic, isForced: ends == nil, comparedEnds: ends)
     }
 
     /// Follows the hint of a refused promotion for each group that the refusal names.
@@ -151,7 +170,7 @@ final class MirrorWorkload {
             policies.append(
                 (application.group, application.habit == .earlyMove ? .keep : .overwrite))
         }
-        for (group, policy) in policies where refusal.message.contains("\"\(group)\" has offset") {
+        for (group, policy) in policies where refusal.message.contains("\"\(group)\" has ") {
             command("sync \(group), \(policy)") {
                 $0.importOffsets(SimulatedSource.name, groups: [group], policy: policy, then: $1)
             } then: { [world] (_: MirrorCommands.OffsetImportResult) in
@@ -257,7 +276,7 @@ final class MirrorWorkload {
         ledger.checkContent()
         wait("after a promotion") { [self] () throws(Convergence.Difference) in
             for topic in topics where topic.mirror?.phase == .copying {
-                promote(topic, isForced: topic.mirror?.stops.contains(where: \.holds) == true)
+                promoteAtRest(topic)
             }
             if let topic = topics.first(where: \.isMirror) {
                 throw Convergence.Difference(text: "\(topic.name) is not promoted")

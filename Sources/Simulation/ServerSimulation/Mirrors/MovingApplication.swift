@@ -38,6 +38,8 @@ final class MovingApplication {
     private var position: ClosedRange<Int64>?
     /// The position at the source when the last trial run ended.
     private var positionAtTrial: Int64?
+    /// When the last trial run ended; `nil` while its commit may still be stored.
+    private var trialEnd: Int64?
     private var firstCopy: TopicID?
     /// The copies of the topic whose promotion has begun.
     private var promotedCopies: Set<TopicID> = []
@@ -70,8 +72,10 @@ final class MovingApplication {
         case (.source, .earlyMove) where random.happens(percent: 40): place = .stopped
         case (.source, .trialRun) where random.happens(percent: 30):
             positionAtTrial = last
+            trialEnd = nil
             commit(last + random.time(1...50), in: copy) { [self] in
                 positionAtTrial = position?.upperBound
+                trialEnd = world.timeline.now
             }
         case (.source, _):
             commitAtSource(min(last + random.time(1...3), max(last, original.logs[0].end)))
@@ -125,12 +129,16 @@ final class MovingApplication {
     }
 
     /// Checks the group's offset in a copy that was promoted without force.
-    func checkPosition(in copy: ClusterState.Topic) throws(Convergence.Difference) {
+    ///
+    /// - Parameter start: The earliest time at which the promotion's check can have begun.
+    func checkPosition(in copy: ClusterState.Topic, promotedFrom start: Int64) throws(Convergence
+        .Difference)
+    {
         guard let position, !original.logs[0].isForked,
             // The deletion of a promoted topic deletes its offsets.
             promotedCopies.subtracting([copy.id]).isEmpty,
-            // A trial run after the last commit at the source looks the same as a move.
-            positionAtTrial != position.upperBound
+            // A trial run that still commits during the promotion is a group that runs here.
+            positionAtTrial != position.upperBound || trialEnd ?? .max < start
         else { return }
         for process in world.running
         where process.hasPeers == (world.history.state.clusterID != nil) {

@@ -63,7 +63,7 @@ final class SimulatedSource {
     private func makeTopic(_ name: String) -> Topic {
         let topic = Topic(name, id: UInt128(random.next()) << 64 | 1)
         if world.plan.compaction != nil, random.happens(percent: 60) {
-            topic.tombstoneRetention = random.pick([1500, 4000, 600_000])
+            topic.tombstoneRetention = random.pick([0, 1500, 4000, 600_000])
         }
         for _ in 0..<random.pick([1, 1, 2]) { addLog(to: topic) }
         return topic
@@ -150,8 +150,10 @@ final class SimulatedSource {
             topics = topics.map { $0 === topic ? makeTopic(topic.name) : $0 }
             world.timeline.trace("the source recreates \(topic.name)")
         default:
+            // A reader of committed records cannot notice that a marker beyond its position was lost.
             let count =
-                !topic.isLeft && random.happens(percent: uncleanPercent)
+                !topic.isLeft && topic.tombstoneRetention != 0
+                    && random.happens(percent: uncleanPercent)
                 ? Int(random.time(1...4)) : 0
             log.elect(random.pick(Self.brokers), losing: count, nextSerial: serial + 1)
             world.timeline.trace(

@@ -269,7 +269,11 @@ final class SourceBrokers {
                 }
                 row.logStartOffset = log.start
                 row.highWatermark = log.end
-                let bytes = records(of: log, item, room: room, isFirst: room == request.maxBytes)
+                if request.isolationLevel != 0 { addOutcomes(in: log, item, to: &row) }
+                let bytes = records(
+                    of: log, item,
+                    before: request.isolationLevel == 0 ? log.end : row.lastStableOffset,
+                    room: room, isFirst: room == request.maxBytes)
                 room -= bytes.count
                 if !bytes.isEmpty { row.records = .bytes(bytes) }
                 return row
@@ -279,15 +283,29 @@ final class SourceBrokers {
         return response
     }
 
+    private func addOutcomes(
+        in log: SourceLog, _ item: FetchRequest.FetchPartition,
+        to row: inout FetchResponse.PartitionData
+    ) {
+        row.lastStableOffset = log.open.first?.offset ?? log.end
+        row.abortedTransactions = log.aborted(from: item.fetchOffset).map { producer, offset in
+            made {
+                $0.producerId = producer
+                $0.firstOffset = offset
+            }
+        }
+    }
+
     /// The batches from an offset on, cut off at the limit; only a response's first one is always whole.
     private func records(
-        of log: SourceLog, _ item: FetchRequest.FetchPartition, room: Int, isFirst: Bool
+        of log: SourceLog, _ item: FetchRequest.FetchPartition, before end: Int64, room: Int,
+        isFirst: Bool
     ) -> [UInt8] {
         var bytes = [UInt8]()
         var limit = max(0, min(room, Int(item.partitionMaxBytes)))
         for batch in log.stored[
             log.stored.partitionPoint { $0.offsets.upperBound <= item.fetchOffset }...]
-        {
+        where batch.offsets.lowerBound < end {
             var encoded = batch.encoded(at: Timestamp(rawValue: World.epoch))
             if isFaulty() { encoded[encoded.count - 1] ^= 1 }
             if isFirst, bytes.isEmpty { limit = max(limit, encoded.count) }

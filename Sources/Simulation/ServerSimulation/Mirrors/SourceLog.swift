@@ -137,6 +137,20 @@ final class SourceLog {
         return open
     }
 
+    /// The aborted transactions whose marker is still stored, at or after an offset.
+    func aborted(from offset: Int64) -> [(producer: Int64, offset: Int64)] {
+        let markers = Set(stored.filter { $0.marker == .abort }.map(\.offsets.lowerBound))
+        var starts: [Int64: Int64] = [:]
+        var found: [(producer: Int64, offset: Int64)] = []
+        for batch in history where batch.isTransactional {
+            let base = batch.offsets.lowerBound
+            let start = starts[batch.producer] ?? base
+            starts[batch.producer] = batch.marker == nil ? start : nil
+            if base >= offset, markers.contains(base) { found.append((batch.producer, start)) }
+        }
+        return found
+    }
+
     /// The records of the history that are neither aborted nor undecided, ascending.
     var committed: [Entry] {
         var outcomes: [Int64: TransactionOutcome] = [:]
