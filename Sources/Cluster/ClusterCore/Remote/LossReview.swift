@@ -2,7 +2,8 @@
 
 /// The problems for the missing and damaged objects that the metadata log has recorded.
 ///
-/// It advises a deletion only of records that are on no disk, which needs a response of each replica.
+/// It advises a deletion only of records that are on no disk. If a replica has not responded, the
+/// advice leaves it to the operator to establish that the replica's disk is lost.
 struct LossReview {
     /// The most logs that get a problem of their own.
     private static let namedMax = 10
@@ -36,13 +37,14 @@ struct LossReview {
             return "Wait for the upload, and find out what has deleted or changed the object, such "
                 + "as a lifecycle rule."
         }
-        guard loss.silentServers.isEmpty else {
-            return
-                "\(Self.putBack), or start \(ClusterSurvey.list(loss.silentServers)), whose disk "
-                + "may have the records. If that disk is lost for good, remove the server."
-        }
+        // Do not advise removing a silent server: its replicas cannot move until the loss is gone.
+        let rescue =
+            loss.silentServers.isEmpty
+            ? "\(Self.putBack). Otherwise"
+            : "\(Self.putBack), or start \(ClusterSurvey.list(loss.silentServers)), whose disk may "
+                + "have the records. Only if that disk is lost for good,"
         let topic = cluster.topic(id: loss.log.topic)?.name ?? ""
-        return "\(Self.putBack). Otherwise export the readable records before offset \(end) with "
+        return "\(rescue) export the readable records before offset \(end) with "
             + "`cordwood consume \(topic) -p \(loss.log.partition) --to \(end) -o jsonl`, which "
             + "stops at each lost object and continues behind it with --from. Then give up all "
             + "records before that offset: "

@@ -149,13 +149,14 @@ final class ArchiveAudit {
         }
         let now = context.now.milliseconds
         let recorded = metadata.isActiveController ? context.state.remote.losses.map(\.log) : []
+        // These logs may have been deleted since, but only a check clears their problems.
+        let unresolved = postponed.union(recorded).union(unchecked.logs)
         if metadata.isActiveController, now >= nextAudit {
             nextAudit = now + settings.interval * Int64(settings.pointsPerSweep)
-            // Include deleted logs with a recorded loss: only a check clears the loss.
-            queue = Set(checks.allLogs + recorded).sorted(by: >)
+            queue = unresolved.union(checks.allLogs).sorted(by: >)
             postponed = []
         } else if now >= nextRecheck {
-            queue = postponed.union(recorded).union(unchecked.logs).sorted(by: >)
+            queue = unresolved.sorted(by: >)
             postponed = []
             if !queue.isEmpty { backoff.increase() }
         }

@@ -62,6 +62,8 @@ final class BucketOperator {
             )
         else { return }
         let group = RaftGroupID(topic: topic.id, partition: partition)
+        let silent = world.history.state.remote.loss(of: LogID(group))?.silentServers ?? []
+        guard !remedy.contains("lost for good") || silent.allSatisfy(isLostForGood) else { return }
         world.copies?.checkAdvice(toDelete: LogID(group), before: offset)
         for process in world.running where process.shards.replica(of: group)?.isReady == true {
             process.trace("is asked to give up \(topic.name)-\(partition) before \(offset)")
@@ -69,5 +71,13 @@ final class BucketOperator {
             world.records.noteTrim(of: group, before: offset)
             process.shards.thread(of: group).deleteRecords(of: group, before: offset)
         }
+    }
+
+    /// Whether a server's machine is lost, or now runs another server on a new disk.
+    private func isLostForGood(_ number: UInt32) -> Bool {
+        guard let server = world.history.state.server(number),
+            let machine = world.machines.first(where: { $0.name == server.name })
+        else { return false }
+        return machine.isLost || machine.process.map { $0.isReady && $0.number != number } == true
     }
 }
