@@ -119,7 +119,7 @@ package final class ReplicaHost {
 
     /// Whether the removal of these Raft groups' replicas must wait for a running sync.
     package func isSyncing(any groups: [RaftGroupID]) -> Bool {
-        node.isSyncing || groups.contains { node.replica(of: $0)?.isSyncing == true }
+        groups.contains { node.replica(of: $0)?.isSyncing == true }
     }
 
     /// Whether a removed replica may be reopened, which requires that the write-ahead log no longer
@@ -426,11 +426,12 @@ extension ReplicaNode.Settings {
     ///
     /// - Parameter hasPeers: Whether the server is a cluster member. Other servers can then change
     ///   a topic's settings, so the control plane must confirm the settings before retention
-    ///   deletes records.
+    ///   deletes records. A member's votes must not wait for the syncs of partitions.
     package init(_ identity: NodeIdentity, hasPeers: Bool) {
         self.init(
             node: UInt64(identity.server), cluster: identity.cluster ?? Self.standaloneCluster,
             incarnation: identity.incarnation)
         confirmsRetention = hasPeers
+        hasUrgentRounds = hasPeers
     }
 }

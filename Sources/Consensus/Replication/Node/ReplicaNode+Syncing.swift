@@ -59,9 +59,9 @@ extension ReplicaNode {
 
     // MARK: Rounds
 
-    /// Begins a round over everything dirty, unless one is under way.
-    func beginRound() {
-        while let round = scheduler.beginRound() {
+    /// Begins a round over everything dirty in each lane that has no round under way.
+    func beginRounds() {
+        while let (round, lane) = scheduler.beginRound() {
             var parts: [SyncRound.Part] = []
             for target in round.targets {
                 if let part = part(for: target) {
@@ -70,13 +70,12 @@ extension ReplicaNode {
                     scheduler.end(target)
                 }
             }
-            guard parts.isEmpty else {
-                // The whole file system would include the stores that the write-ahead log flushes slowly.
-                let isWide =
-                    round.isWide
-                    && wal.map { $0.log.isClosing || !$0.log.writer.hasRecords } != false
-                return outputs.append(.sync(SyncRound(parts: parts, isWide: isWide)))
-            }
+            guard !parts.isEmpty else { continue }
+            // The whole file system would include the stores that the write-ahead log flushes slowly.
+            let isWide =
+                round.isWide && wal.map { $0.log.isClosing || !$0.log.writer.hasRecords } != false
+            outputs.append(
+                .sync(SyncRound(parts: parts, isWide: isWide, isUrgent: lane != .partitions)))
         }
     }
 

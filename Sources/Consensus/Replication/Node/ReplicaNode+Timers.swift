@@ -13,7 +13,7 @@ extension ReplicaNode {
 
     /// The milliseconds after ``now`` until the next turn is due, if nothing happens before.
     public var idleMilliseconds: Int64 {
-        if !scheduler.isBusy, scheduler.hasWork { return 0 }
+        if scheduler.canBeginRound { return 0 }
         var next = nextHousekeeping
         if settings.vouchMilliseconds != nil, !ahead.isEmpty { next = min(next, nextVouch) }
         if needsTicks { next = min(next, nextTick) }
@@ -25,7 +25,7 @@ extension ReplicaNode {
         }
         if wal?.log.awaitsUpkeep == true { next = min(next, now.milliseconds + 10) }
         // The end of a round comes as a call.
-        if !scheduler.isBusy, let sync = nextTimedSync { next = min(next, sync) }
+        if !scheduler.arePartitionsSyncing, let sync = nextTimedSync { next = min(next, sync) }
         return max(0, next - now.milliseconds)
     }
 

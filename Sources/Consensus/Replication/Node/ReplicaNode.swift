@@ -66,6 +66,9 @@ public final class ReplicaNode {
         /// Whether retention waits until the owner has confirmed that the logs' settings are current:
         /// see ``Output/expired(_:)``.
         public var confirmsRetention = false
+        /// Whether the journal and the metadata log are synced in rounds of their own, so that up
+        /// to three rounds are in flight.
+        package var hasUrgentRounds = false
 
         /// Creates settings with defaults.
         public init(node: UInt64, cluster: UInt64, incarnation: UInt64) {
@@ -134,7 +137,7 @@ public final class ReplicaNode {
     /// Replicas to publish at the end of this turn.
     var changed: [Replica] = []
 
-    var scheduler = SyncScheduler()
+    var scheduler: SyncLanes
     var wal: NodeWAL?
     var syncLatency: SyncLatency
     /// Replicas whose next sync waits for its interval.
@@ -195,6 +198,7 @@ public final class ReplicaNode {
         self.now = now
         journal = commons.journal.with { $0 }
         copies = CopyThrottle(commons.copies)
+        scheduler = SyncLanes(areSeparate: settings.hasUrgentRounds)
         syncLatency = SyncLatency(timeout: settings.lossTicks)
         wal = commons.wal.map { NodeWAL(log: WriteAheadLog($0, shard: shard)) }
     }
@@ -321,7 +325,7 @@ public final class ReplicaNode {
         flush()
         while let read = copies.next(at: now.milliseconds) { outputs.append(.read(read)) }
         beginWALWork()
-        beginRound()
+        beginRounds()
         // A sync that cannot begin may end a replica, so this comes last.
         for replica in changed {
             replica.isChanged = false

@@ -21,6 +21,8 @@ package final class DiskContext: Sendable {
     package let readers: JobPool
     /// The threads that sync and remove files.
     package let syncers: JobPool
+    /// The threads that sync the journal of votes and the metadata log of a cluster member.
+    let urgentSyncers: JobPool
     /// The threads that open logs; on the sync threads, a new topic would hold up all producers.
     let openers: JobPool
     /// `nil` for a server without a bucket.
@@ -71,6 +73,9 @@ package final class DiskContext: Sendable {
         syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2) {
             [threads] in threads.addCurrent(as: .pooled("sync"))
         }
+        urgentSyncers = JobPool(threadCount: 2) { [threads] in
+            threads.addCurrent(as: .pooled("sync"))
+        }
         openers = JobPool(threadCount: syncers.threadCount) { [threads] in
             threads.addCurrent(as: .pooled("opener"))
         }
@@ -96,6 +101,7 @@ package final class DiskContext: Sendable {
         readers.close()
         openers.close()
         syncers.close()
+        urgentSyncers.close()
     }
 
     /// The state of the write-ahead log, at most a second ago.

@@ -43,8 +43,9 @@ extension LogThread {
         case .sync(let round):
             beginWatch(of: round)
             SyncWork(round).run(
-                on: disk.syncers, fileSystem: disk.directory.fileSystem,
-                directory: disk.directory.path, thenTelling: shard.queue)
+                on: round.isUrgent ? disk.urgentSyncers : disk.syncers,
+                fileSystem: disk.directory.fileSystem, directory: disk.directory.path,
+                thenTelling: shard.queue)
         case .read(let read):
             let queue = shard.queue
             disk.readers.submit { queue.push(.read(read, read.run())) }

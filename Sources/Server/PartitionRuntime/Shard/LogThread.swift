@@ -27,7 +27,7 @@ struct LogThread {
         case describeProducers(
             of: Partition, then: @Sendable (Result<[ProducerDescription], Fault>) -> Void)
         /// A sync round is over.
-        case synced(SyncRound, [Result<Void, FileError>])
+        case synced(SyncRound, [Result<Void, FileError>], began: Moment)
         /// Boxed, since a ticket is large.
         indirect case walWorkEnded(WALWork.Outcome)
         /// Entries for a follower were read.
@@ -75,8 +75,6 @@ struct LogThread {
     private var nextDiskCheck: Int64 = 0
     /// The number of closed segments that the hooks were last told of.
     private var closedSegmentCount = 0
-    /// When the running sync round began.
-    private var syncBegan: Moment?
 
     init(
         _ shard: LogShard, host: ReplicaHost, chores: ServerChores?, settings: StorageSettings
@@ -150,8 +148,8 @@ struct LogThread {
             respond(
                 log(of: partition).map { .success($0.log.producerDescriptions) }
                     ?? .failure(absence(of: partition)))
-        case .synced(let round, let results):
-            endWatch(of: round)
+        case .synced(let round, let results, let began):
+            endWatch(of: round, since: began)
             node.endSync(round, results)
         case .walWorkEnded(let outcome): wal.end(outcome)
         case .read(let read, let entries): node.endRead(read, entries)
@@ -184,15 +182,14 @@ struct LogThread {
         performOutputs()
     }
 
-    private mutating func endWatch(of round: SyncRound) {
+    private func endWatch(of round: SyncRound, since began: Moment) {
         let now = Moment.now
-        if let syncBegan { disk.meters.syncs.record(nanoseconds: now - syncBegan) }
+        disk.meters.syncs.record(nanoseconds: now - began)
         for case .log(let group, _) in round.parts { log(of: group)?.watch.endSync(at: now) }
     }
 
     /// Notes that a round begins.
-    mutating func beginWatch(of round: SyncRound) {
-        syncBegan = .now
+    func beginWatch(of round: SyncRound) {
         for case .log(let group, _) in round.parts { log(of: group)?.watch.beginSync() }
     }
 

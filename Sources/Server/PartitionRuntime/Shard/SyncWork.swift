@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Disk
+internal import Meters
 internal import Replication
 internal import Synchronization
 internal import Threading
@@ -8,6 +9,7 @@ internal import Threading
 /// Runs a sync round on several threads, then notifies the log thread.
 final class SyncWork: Sendable {
     private let round: SyncRound
+    private let began = Moment.now
     private let progress: Mutex<Progress>
 
     private struct Progress {
@@ -62,7 +64,7 @@ final class SyncWork: Sendable {
                 progress.remaining -= 1
                 return progress.remaining == 0 ? progress.results : nil
             }
-            if let results { queue.push(.synced(round, results)) }
+            if let results { queue.push(.synced(round, results, began: began)) }
         }
     }
 }
