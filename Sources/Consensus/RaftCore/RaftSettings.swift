@@ -7,7 +7,7 @@ public struct RaftSettings: Sendable, Equatable {
     /// The minimum election timeout; the maximum is twice as long.
     public var electionTicks = 12
     /// The ticks for which a known leader, or a leader's majority, may be silent beyond the election
-    /// timeout.
+    /// timeout; a transfer of leadership may take as much longer.
     package var graceTicks = 0
     /// The reluctance to lead, from 0 (none) to 3; a higher value lengthens the election timeout.
     ///

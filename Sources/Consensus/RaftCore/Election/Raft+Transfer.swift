@@ -25,13 +25,15 @@ extension Raft {
         send(.timeoutNow, to: transfer.target, into: &effects)
     }
 
-    /// Aborts a transfer that takes longer than an election timeout.
+    /// Aborts a transfer that takes longer than an election timeout, and the grace for slow disks.
+    ///
+    /// The target saves its vote before it requests votes. If the leader took new entries meanwhile,
+    /// the target would depose the leader, and then lose the election for its shorter log.
     mutating func tickTransfer(into effects: inout [Effect]) {
         guard leadership.transfer != nil else { return }
         leadership.transfer?.elapsed += 1
-        guard let elapsed = leadership.transfer?.elapsed, elapsed >= settings.electionTicks else {
-            return
-        }
+        let timeout = settings.electionTicks + settings.graceTicks
+        guard let elapsed = leadership.transfer?.elapsed, elapsed >= timeout else { return }
         marks.insert(.transferGivenUp)
         leadership.transfer = nil
         effects.append(.transferEnded)

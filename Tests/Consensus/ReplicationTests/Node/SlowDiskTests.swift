@@ -51,6 +51,16 @@ struct SlowDiskTests {
         #expect(fleet.leaders(of: group) == [0])
     }
 
+    @Test("take no record while the target of a transfer saves its vote")
+    func slowTransfer() {
+        appendSlowly()
+        fleet.turn(0) { $0.perform(.transfer(to: fleet.ids[1]), of: group) }
+        run([0, 1, 2], ticks: 60, syncing: false)
+        #expect(fleet.append("late", to: group, at: 0) == nil)
+        fleet.settle()
+        #expect(fleet.leaders(of: group) == [1])
+    }
+
     @Test("replace a leader that stays silent")
     func frozenLeader() {
         appendSlowly()
