@@ -432,6 +432,6 @@ extension ReplicaNode.Settings {
             node: UInt64(identity.server), cluster: identity.cluster ?? Self.standaloneCluster,
             incarnation: identity.incarnation)
         confirmsRetention = hasPeers
-        hasUrgentRounds = hasPeers
+        hasConcurrentRounds = hasPeers
     }
 }

@@ -74,8 +74,21 @@ extension ReplicaNode {
             // The whole file system would include the stores that the write-ahead log flushes slowly.
             let isWide =
                 round.isWide && wal.map { $0.log.isClosing || !$0.log.writer.hasRecords } != false
+            let isUrgent = lane != .partitions
+            if settings.hasConcurrentRounds, !isUrgent, !isWide, syncLatency.isSlow {
+                beginDetached(parts)
+            } else {
+                outputs.append(.sync(SyncRound(parts: parts, isWide: isWide, isUrgent: isUrgent)))
+            }
+        }
+    }
+
+    /// Gives each log a round of its own, which holds up no other round.
+    private func beginDetached(_ parts: [SyncRound.Part]) {
+        for case .log(let group, let ticket) in parts {
+            scheduler.detach(.log(group))
             outputs.append(
-                .sync(SyncRound(parts: parts, isWide: isWide, isUrgent: lane != .partitions)))
+                .sync(SyncRound(parts: [.log(group, ticket)], isWide: false, isUrgent: false)))
         }
     }
 

@@ -66,9 +66,8 @@ public final class ReplicaNode {
         /// Whether retention waits until the owner has confirmed that the logs' settings are current:
         /// see ``Output/expired(_:)``.
         public var confirmsRetention = false
-        /// Whether the journal and the metadata log are synced in rounds of their own, so that up
-        /// to three rounds are in flight.
-        package var hasUrgentRounds = false
+        /// Whether the owner can run several sync rounds at once: see ``SyncLanes``.
+        package var hasConcurrentRounds = false
 
         /// Creates settings with defaults.
         public init(node: UInt64, cluster: UInt64, incarnation: UInt64) {
@@ -198,7 +197,7 @@ public final class ReplicaNode {
         self.now = now
         journal = commons.journal.with { $0 }
         copies = CopyThrottle(commons.copies)
-        scheduler = SyncLanes(areSeparate: settings.hasUrgentRounds)
+        scheduler = SyncLanes(areSeparate: settings.hasConcurrentRounds)
         syncLatency = SyncLatency(timeout: settings.lossTicks)
         wal = commons.wal.map { NodeWAL(log: WriteAheadLog($0, shard: shard)) }
     }

@@ -5,7 +5,8 @@
 /// A round of partitions lasts as long as its slowest log, and a log that has begun a segment needs
 /// up to eight syncs in a row. On a slow disk, a vote or a metadata event that waited for such a
 /// round would outlast every election timeout. So the journal and the metadata log can each have a
-/// lane of their own.
+/// lane of their own. On a slow disk the node also detaches the partitions from their round, so
+/// that they do not wait for each other.
 struct SyncLanes {
     /// The targets that a lane syncs.
     enum Lane: Int, CaseIterable {
@@ -16,11 +17,13 @@ struct SyncLanes {
     private let areSeparate: Bool
     /// One scheduler for each lane, in the order of the lanes.
     private var schedulers = Lane.allCases.map { _ in SyncScheduler() }
+    /// The targets that are being synced outside any round, and whether each is dirty again.
+    private var detached: [SyncScheduler.Target: Bool] = [:]
 
     init(areSeparate: Bool) { self.areSeparate = areSeparate }
 
-    /// Whether any lane has a round in flight.
-    var isBusy: Bool { schedulers.contains(where: \.isBusy) }
+    /// Whether any target is being synced.
+    var isBusy: Bool { !detached.isEmpty || schedulers.contains(where: \.isBusy) }
     /// Whether the partitions' lane has a round in flight.
     var arePartitionsSyncing: Bool { schedulers[Lane.partitions.rawValue].isBusy }
     /// Whether targets wait for a round.
@@ -29,7 +32,11 @@ struct SyncLanes {
     var canBeginRound: Bool { schedulers.contains { $0.hasWork && !$0.isBusy } }
 
     mutating func markDirty(_ target: SyncScheduler.Target) {
-        schedulers[lane(of: target).rawValue].markDirty(target)
+        if detached[target] == nil {
+            schedulers[lane(of: target).rawValue].markDirty(target)
+        } else {
+            detached[target] = true
+        }
     }
 
     /// Begins a round in the first lane that has waiting targets and no round in flight.
@@ -41,9 +48,19 @@ struct SyncLanes {
         return nil
     }
 
-    /// Reports that a target of a round was synced or skipped.
+    /// Takes a target out of the round in flight; it must still be passed to ``end(_:)``.
+    mutating func detach(_ target: SyncScheduler.Target) {
+        end(target)
+        detached[target] = false
+    }
+
+    /// Reports that a target was synced or skipped.
     mutating func end(_ target: SyncScheduler.Target) {
-        schedulers[lane(of: target).rawValue].end(target)
+        if let isDirty = detached.removeValue(forKey: target) {
+            if isDirty { markDirty(target) }
+        } else {
+            schedulers[lane(of: target).rawValue].end(target)
+        }
     }
 
     /// Removes a waiting target; a target in flight must still be passed to ``end(_:)``.

@@ -34,6 +34,23 @@ struct SyncLanesTests {
         #expect(beginRounds(&lanes) == [[second]])
     }
 
+    @Test("a detached log holds up no round, and is synced again if it was written meanwhile")
+    func detached() {
+        var lanes = SyncLanes(areSeparate: true)
+        lanes.markDirty(first)
+        #expect(beginRounds(&lanes) == [[first]])
+        lanes.detach(first)
+        lanes.markDirty(first)
+        lanes.markDirty(second)
+        #expect(beginRounds(&lanes) == [[second]])
+        lanes.end(second)
+        #expect(lanes.isBusy && !lanes.canBeginRound)
+        lanes.end(first)
+        #expect(beginRounds(&lanes) == [[first]])
+        lanes.end(first)
+        #expect(!lanes.isBusy && !lanes.hasWork)
+    }
+
     @Test("without separate lanes, one round is in flight at most")
     func shared() {
         var lanes = SyncLanes(areSeparate: false)
