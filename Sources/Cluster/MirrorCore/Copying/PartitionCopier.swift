@@ -215,8 +215,7 @@ final class PartitionCopier {
     func update(topic: ClusterState.Topic, tombstoneRetention: Int64?, isPaused: Bool) {
         let formerIsolation = isolation
         self.topic = topic
-        tombstones.retention = tombstoneRetention
-        tombstones.lastStop = lastStop
+        tombstones.update(retention: tombstoneRetention, lastStop: lastStop)
         guard !isPaused, topic.mirror?.phase == .copying, lastStop?.holds != true else {
             return deactivate()
         }
@@ -301,7 +300,7 @@ final class PartitionCopier {
         var stop = MirrorStop(
             pending.kind, of: group.partition, at: pending.offset.rawValue,
             hasOpenTransaction: attemptPosition.hasOpenTransaction, pending.reason)
-        if stop.kind == .stale, stop.isAcceptable, tombstones.isBrief {
+        if stop.kind == .stale, tombstones.owesRecord || tombstones.isBrief && stop.isAcceptable {
             stop = stop.awaitingComparison()
         }
         writeInFlight = .stopProposal(stop)
@@ -507,6 +506,8 @@ final class PartitionCopier {
         observe(attemptPosition)
         // Keep reporting an earlier failure until the queued batches have been appended.
         if queue.batches.isEmpty, !isWriting { clearFailure() }
+        guard tombstones.owesRecord else { return }
+        stopFetching(.stale, "delete.retention.ms has fallen below an earlier lag of the mirror")
     }
 
     private func observe(_ position: MirrorPosition) {

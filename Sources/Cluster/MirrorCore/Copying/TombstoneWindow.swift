@@ -12,7 +12,8 @@ internal import Records
 ///
 /// No reader can keep up with a *brief* retention, so time decides nothing there. The partition copies
 /// only decided transactions, and needs no markers. Before its first gap it records that it may lack
-/// tombstones, and the promotion then requires a comparison of the keys.
+/// tombstones, and the promotion then requires a comparison of the keys. The same record follows if the
+/// retention falls below a lag of the past, because the mirror learns of a new setting late.
 struct TombstoneWindow {
     /// The start of 1970, which stands in for the catch-up time of a partition that has never
     /// caught up.
@@ -24,9 +25,13 @@ struct TombstoneWindow {
         "a deleted key can stay here; cordwood mirror promote compares the records first"
 
     /// The source's `delete.retention.ms`; `nil` if it does not compact the topic.
-    var retention: Int64?
+    private(set) var retention: Int64?
+    /// Whether the partition must record that it has fetched under an outdated retention.
+    private(set) var owesRecord = false
     /// The partition's last stop, which an operator or the mirror may have accepted.
-    var lastStop: MirrorStop?
+    private var lastStop: MirrorStop?
+    /// The most milliseconds by which a fetch has been behind the source.
+    private var longestLag: Int64 = 0
     /// Tracks the last fetch up to which all copied transactions are decided.
     private var progress = CatchUpTracker()
 
@@ -42,12 +47,20 @@ struct TombstoneWindow {
     static func warning(about topic: String, _ copy: MirroredTopic) -> String? {
         guard copy.needsComparison else { return nil }
         return warning(about: topic, retention: copy.tombstoneRetention)
-            ?? "\(topic) was copied while its source kept no tombstones, so \(comparisonNote)"
+            ?? "\(topic) may have missed tombstones of its source, so \(comparisonNote)"
     }
 
     var isBrief: Bool { MirroredTopic.isBrief(retention) }
 
     private var acceptTime: Timestamp? { lastStop?.acceptTime.map { Timestamp(rawValue: $0) } }
+
+    /// Takes the source's setting and the partition's last stop from the cluster's state.
+    mutating func update(retention new: Int64?, lastStop: MirrorStop?) {
+        if let new, new < retention ?? .max, new < longestLag { owesRecord = true }
+        if lastStop?.awaitsComparison == true { owesRecord = false }
+        retention = new
+        self.lastStop = lastStop
+    }
 
     /// Whether the partition may pass over a gap that is found at a time.
     func allowsGap(at time: Timestamp, caughtUp: Timestamp?, hasOpenTransaction: Bool) -> Bool {
@@ -65,6 +78,7 @@ struct TombstoneWindow {
 
     /// Records a fetch that was sent at a time, and has reached an offset.
     mutating func observe(fetchedEnd: Offset, at time: Timestamp, caughtUp: Timestamp?) {
+        longestLag = max(longestLag, time.milliseconds(since: caughtUp ?? Self.neverCaughtUpTime))
         let isAccepted = acceptTime.map { caughtUp ?? Self.neverCaughtUpTime < $0 } ?? false
         guard isAccepted, !isExceeded(at: time, caughtUp: caughtUp) else { return }
         progress.observe(sourceEnd: fetchedEnd, at: time)

@@ -17,9 +17,9 @@ struct TombstoneWindowTests {
         retention: Int64, accepted: Int64? = nil, caughtUp: Int64 = 100, openOffset: Int64 = .max
     ) -> Bool {
         var window = TombstoneWindow()
-        window.retention = retention
-        window.lastStop = MirrorStop(.stale, of: 0, "")
-        window.lastStop?.acceptTime = accepted.map { time($0).rawValue }
+        var stop = MirrorStop(.stale, of: 0, "")
+        stop.acceptTime = accepted.map { time($0).rawValue }
+        window.update(retention: retention, lastStop: stop)
         for second: Int64 in 101...300 {
             window.observe(fetchedEnd: Offset(second), at: time(second), caughtUp: time(caughtUp))
             window.observe(decidedEnd: Offset(min(second, openOffset)))
