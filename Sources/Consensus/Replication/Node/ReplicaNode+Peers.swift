@@ -119,7 +119,7 @@ extension ReplicaNode {
     }
 
     /// The ticks of silence after which a peer counts as lost.
-    var silenceTicksMax: Int { settings.lossTicks + syncLatency.graceTicks }
+    var silenceTicksMax: Int { settings.lossTicks + graceTicks }
 
     /// Counts a tick of silence for each peer.
     func watchPeers() {

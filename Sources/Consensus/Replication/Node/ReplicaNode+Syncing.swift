@@ -12,6 +12,9 @@ extension ReplicaNode {
     /// Whether no sync is under way or wanted.
     public var isSynced: Bool { !scheduler.isBusy && !scheduler.hasWork && wal?.isIdle != false }
 
+    /// The ticks by which this node's slow disk lengthens its timeouts; 0 for a fast disk.
+    var graceTicks: Int { max(syncLatency.graceTicks, journalLatency.graceTicks) }
+
     /// Wants a sync of everything that is written, whatever the logs' policies are.
     public func syncAll() {
         for replica in sortedReplicas where replica.needsSync || replica.log.needsFlush {
@@ -74,11 +77,10 @@ extension ReplicaNode {
             // The whole file system would include the stores that the write-ahead log flushes slowly.
             let isWide =
                 round.isWide && wal.map { $0.log.isClosing || !$0.log.writer.hasRecords } != false
-            let isUrgent = lane != .partitions
-            if settings.hasConcurrentRounds, !isUrgent, !isWide, syncLatency.isSlow {
+            if settings.hasConcurrentRounds, lane == .partitions, !isWide, graceTicks > 0 {
                 beginDetached(parts)
             } else {
-                outputs.append(.sync(SyncRound(parts: parts, isWide: isWide, isUrgent: isUrgent)))
+                outputs.append(.sync(SyncRound(parts: parts, isWide: isWide, lane: lane)))
             }
         }
     }
@@ -88,7 +90,7 @@ extension ReplicaNode {
         for case .log(let group, let ticket) in parts {
             scheduler.detach(.log(group))
             outputs.append(
-                .sync(SyncRound(parts: [.log(group, ticket)], isWide: false, isUrgent: false)))
+                .sync(SyncRound(parts: [.log(group, ticket)], isWide: false, lane: nil)))
         }
     }
 
@@ -123,7 +125,8 @@ extension ReplicaNode {
     /// - Parameter results: The result of each part, in order.
     public func endSync(_ round: SyncRound, _ results: [Result<Void, FileError>]) {
         precondition(results.count == round.parts.count, "a result for each part")
-        syncLatency.syncEnded()
+        if round.lane == .partitions { syncLatency.syncEnded() }
+        if round.lane == .journal { journalLatency.syncEnded() }
         for (part, result) in zip(round.parts, results) {
             switch part {
             case .journal(let ticket):

@@ -25,7 +25,7 @@ extension ReplicaNode {
         }
         if wal?.log.awaitsUpkeep == true { next = min(next, now.milliseconds + 10) }
         // The end of a round comes as a call.
-        if !scheduler.arePartitionsSyncing, let sync = nextTimedSync { next = min(next, sync) }
+        if !scheduler.hasRound(in: .partitions), let sync = nextTimedSync { next = min(next, sync) }
         return max(0, next - now.milliseconds)
     }
 
@@ -48,7 +48,9 @@ extension ReplicaNode {
     private func tick() {
         journalIsFull = false
         while let replica = stalled.popLast() { schedule(replica) }
-        syncLatency.tick(isSyncing: scheduler.isBusy || wal?.recording.isEmpty == false)
+        syncLatency.tick(
+            isSyncing: scheduler.hasRound(in: .partitions) || wal?.recording.isEmpty == false)
+        journalLatency.tick(isSyncing: scheduler.hasRound(in: .journal))
         watchPeers()
         introducePeers()
         tellLosses()
@@ -60,7 +62,7 @@ extension ReplicaNode {
         }
         outputs += urgent.map { .read($0) }
         var quiet = false
-        let grace = syncLatency.graceTicks
+        let grace = graceTicks
         for replica in awake {
             replica.raft.settings.graceTicks = grace
             call(replica) { $0.tick(into: &$1) }

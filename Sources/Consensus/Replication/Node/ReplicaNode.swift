@@ -138,7 +138,12 @@ public final class ReplicaNode {
 
     var scheduler: SyncLanes
     var wal: NodeWAL?
+    /// The latency of the rounds of partitions, and of the write-ahead log's batches.
     var syncLatency: SyncLatency
+    /// The latency of the journal's own rounds.
+    ///
+    /// Syncs that overlap are measured apart, since they end more often than any of them lasts.
+    var journalLatency: SyncLatency
     /// Replicas whose next sync waits for its interval.
     var timed: [Replica] = []
     /// Replicas whose sync could not begin, because the disk was full; the next tick retries.
@@ -199,6 +204,7 @@ public final class ReplicaNode {
         copies = CopyThrottle(commons.copies)
         scheduler = SyncLanes(areSeparate: settings.hasConcurrentRounds)
         syncLatency = SyncLatency(timeout: settings.lossTicks)
+        journalLatency = SyncLatency(timeout: settings.lossTicks)
         wal = commons.wal.map { NodeWAL(log: WriteAheadLog($0, shard: shard)) }
     }
 

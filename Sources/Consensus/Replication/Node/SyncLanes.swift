@@ -24,12 +24,13 @@ struct SyncLanes {
 
     /// Whether any target is being synced.
     var isBusy: Bool { !detached.isEmpty || schedulers.contains(where: \.isBusy) }
-    /// Whether the partitions' lane has a round in flight.
-    var arePartitionsSyncing: Bool { schedulers[Lane.partitions.rawValue].isBusy }
     /// Whether targets wait for a round.
     var hasWork: Bool { schedulers.contains(where: \.hasWork) }
     /// Whether ``beginRound()`` would begin a round.
     var canBeginRound: Bool { schedulers.contains { $0.hasWork && !$0.isBusy } }
+
+    /// Whether a lane has a round in flight.
+    func hasRound(in lane: Lane) -> Bool { schedulers[lane.rawValue].isBusy }
 
     mutating func markDirty(_ target: SyncScheduler.Target) {
         if detached[target] == nil {

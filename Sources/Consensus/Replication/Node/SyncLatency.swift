@@ -34,9 +34,6 @@ struct SyncLatency {
         return min(max(0, Self.syncsInARow * peakTicks - timeout), Self.timeoutsMax * timeout)
     }
 
-    /// Whether syncs take so long that peers get a grace.
-    var isSlow: Bool { graceTicks > 0 }
-
     mutating func tick(isSyncing: Bool) {
         waitTicks = isSyncing ? waitTicks + 1 : 0
         peaks[current] = max(peaks[current], waitTicks)

@@ -24,7 +24,9 @@ public struct SyncRound: Sendable {
     public let parts: [Part]
     /// Whether to sync the whole file system first (``SyncScheduler/Round/isWide``).
     public let isWide: Bool
-    /// Whether the round has only the journal or the metadata log, and must not wait for a thread
-    /// that syncs partitions.
-    package let isUrgent: Bool
+    /// The lane that the round occupies; `nil` for a detached log.
+    let lane: SyncLanes.Lane?
+
+    /// Whether the round must not wait for a thread that syncs partitions.
+    package var isUrgent: Bool { lane == .journal || lane == .metadata }
 }
