@@ -88,6 +88,10 @@ final class FakeGroupService: Cordwood_V1_GroupService.SimpleServiceProtocol {
         throw FakeLog.failure(.groupNotEmpty, .failedPrecondition, "the group has members")
     }
 
+    func listConfiguredGroups(
+        request: Cordwood_V1_ListConfiguredGroupsRequest, context: ServerContext
+    ) async throws -> Cordwood_V1_ListConfiguredGroupsResponse { throw Self.unimplemented }
+
     func getGroupSettings(
         request: Cordwood_V1_GetGroupSettingsRequest, context: ServerContext
     ) async throws -> Cordwood_V1_GetGroupSettingsResponse { throw Self.unimplemented }
