@@ -22,7 +22,6 @@ const COLUMNS = [
   ["Software", ({ software }) => software || "–", "extra"],
   ["Security", ({ tls_version: tls, proof }) => commas(tls ? `TLS ${tls}` : "plaintext", proof), "nowrap"],
   ["Server", ({ server }) => serverName(server), "nowrap"],
-  ["Client id", ({ client_id: id }) => id || "–"],
   ["Connected", (connection) => ago(connection.connect_time_ms), "number"],
   ["Bytes in", (connection) => bytes(connection.received_bytes), "number"],
   ["Bytes out", (connection) => bytes(connection.sent_bytes), "number"],

@@ -712,7 +712,7 @@ export class Division {
 """#),
         ConsoleFile(
             path: "/console/clients.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""5f2128c2e65de26b""#,
+            etag: #""86cf4eb9efdde7d0""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // The Kafka and gRPC connections of all servers.
@@ -738,7 +738,6 @@ const COLUMNS = [
   ["Software", ({ software }) => software || "–", "extra"],
   ["Security", ({ tls_version: tls, proof }) => commas(tls ? `TLS ${tls}` : "plaintext", proof), "nowrap"],
   ["Server", ({ server }) => serverName(server), "nowrap"],
-  ["Client id", ({ client_id: id }) => id || "–"],
   ["Connected", (connection) => ago(connection.connect_time_ms), "number"],
   ["Bytes in", (connection) => bytes(connection.received_bytes), "number"],
   ["Bytes out", (connection) => bytes(connection.sent_bytes), "number"],
