@@ -38,12 +38,14 @@ function create() {
     placeholder: "default",
   });
   const retention = select({ name: "retention" }, {
-    "": "default",
     86400000: "1 day",
     604800000: "7 days",
     2592000000: "30 days",
     [-1]: "unlimited",
   });
+  // An object lists its integer keys first, so the default cannot be one of its members.
+  retention.prepend(h("option", { value: "" }, "default"));
+  retention.value = "";
   const others = h("textarea", { rows: 2, placeholder: "name=value, one per line" });
   const settings = () => ({
     ...(retention.value && { "retention.ms": retention.value }),

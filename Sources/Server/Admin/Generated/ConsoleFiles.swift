@@ -6285,7 +6285,7 @@ export function topic(view, { signal, name, tab, query }) {
 """#),
         ConsoleFile(
             path: "/console/topics.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""280955bc44c05291""#,
+            etag: #""22819ffee905ecfe""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // All topics: find one, create one.
@@ -6327,12 +6327,14 @@ function create() {
     placeholder: "default",
   });
   const retention = select({ name: "retention" }, {
-    "": "default",
     86400000: "1 day",
     604800000: "7 days",
     2592000000: "30 days",
     [-1]: "unlimited",
   });
+  // An object lists its integer keys first, so the default cannot be one of its members.
+  retention.prepend(h("option", { value: "" }, "default"));
+  retention.value = "";
   const others = h("textarea", { rows: 2, placeholder: "name=value, one per line" });
   const settings = () => ({
     ...(retention.value && { "retention.ms": retention.value }),
