@@ -180,11 +180,20 @@ public struct SettingsFile {
         }
     }
 
+    /// The remedy for syntax errors whose cause is hard to see.
     private static func hint(for error: YamlError) -> String? {
-        guard case .scanner(let context, _, _, _) = error,
-            context?.text == "while scanning an alias"
-        else { return nil }
-        return "Put a value that begins with * in quotes."
+        guard case .scanner(let context, _, let mark, let text) = error else { return nil }
+        if context?.text == "while scanning an alias" {
+            return "Put a value that begins with * in quotes."
+        }
+        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+            .prefix(mark.line)
+        if lines.last?.prefix(while: \.isWhitespace).contains("\t") == true {
+            return "Indent with spaces, not tabs."
+        }
+        if lines.last?.hasPrefix("```") == true { return "Remove the lines that begin with ```." }
+        guard let index = lines.lastIndex(where: { $0.contains("\u{a0}") }) else { return nil }
+        return "Line \(index + 1) has a no-break space; replace it with an ordinary one."
     }
 
     /// The line of an error, and its description.

@@ -33,6 +33,17 @@ struct SettingsTreeTests {
         #expect(try Self.entries("# c\na:\n  - 1\nb: 2").map(\.node.source) == ["f:2", "f:4"])
     }
 
+    @Test(
+        "a syntax error that is hard to see gets a hint",
+        arguments: [
+            ("a:\n\tb: 1", "Indent with spaces"), ("a: *", "Put a value"),
+            ("```yaml\na: 1", "Remove the lines"), ("a:\n  b:\u{a0}1\n  c: 2", "Line 2 has"),
+        ])
+    func hints(text: String, beginning: String) {
+        let fault = #expect(throws: Fault.self) { try Self.entries(text) }
+        #expect(fault?.hint?.hasPrefix(beginning) == true)
+    }
+
     @Test("deep nesting is refused")
     func depth() {
         let text = "a: " + String(repeating: "[", count: 40) + String(repeating: "]", count: 40)
