@@ -81,7 +81,9 @@ def changes(server, text, *options):
 
 
 def names(server):
-    return [row["name"] for row in json.loads(server.command("topic", "list", "-o", "json"))]
+    """The topics other than the one that each server creates."""
+    rows = json.loads(server.command("topic", "list", "-o", "json"))
+    return [row["topic"] for row in rows if row["topic"] != "default"]
 
 
 def test_the_guide_works_as_written(server, tmp_path):
@@ -127,8 +129,8 @@ def test_records_are_deleted_only_after_they_were_named_and_confirmed(server):
                           ("cleanup.policy: compact", "latest of each key among 2 records")]:
         result = apply(server, f"topics: {{kept: {{{setting}}}}}")
         assert result.returncode == 2 and loss in result.stdout
-    assert server.command("export", "--only", "topics").split() == [
-        "topics:", "gone:", "partitions:", "1", "kept:", "partitions:", "1"]
+    assert server.command("export", "--only", "topics") == "topics:\n" + "".join(
+        f"  {name}:\n    partitions: 1\n" for name in ("default", "gone", "kept"))
     changes(server, "topics: {kept: {}}", "--prune", "--yes")
     assert names(server) == ["kept"]
 
@@ -156,22 +158,28 @@ def test_a_topic_that_is_created_again_during_the_question_stays(server, tmp_pat
     assert names(server) == ["again"]
 
 
-def test_the_caller_can_replace_its_own_rule_but_not_lose_it(server):
+def test_the_caller_can_replace_its_own_rule_but_not_lose_it(server, tmp_path):
     def rules(item):
         return f"acl: {{mode: enforce, rules: [{{cluster: true, {item}}}]}}"
 
+    (tmp_path / "password").write_text("a long password")
+    server.command("user", "add", "ops", "--password-file", tmp_path / "password")
+    options = ["--prune", "--yes", "--auth-user", "ops",
+               "--auth-password-file", tmp_path / "password"]
     changes(server, rules("allow: '*', operations: all"))
-    own = rules("allow: ANONYMOUS, operations: alter, from: 127.0.0.0/8")
-    assert [row["action"] for row in changes(server, own, "--prune", "--yes")] == [
-        "create", "delete"]
-    refused = apply(server, rules("allow: ops, operations: all"), "--prune", "--yes")
-    assert refused.returncode == 1 and "would lock you out" in refused.stderr
-    assert changes(server, own, "--prune") == []
+    own = rules("allow: ops, operations: alter, from: 127.0.0.0/8")
+    for user in (options, options[:2]):
+        refused = apply(server, rules("allow: other, operations: all"), *user)
+        assert refused.returncode == 1 and "would lock you out" in refused.stderr
+    assert [row["action"] for row in changes(server, own, *options)] == ["create", "delete"]
+    assert changes(server, own, *options) == []
 
 
 def test_new_defaults_cost_no_records_of_a_topic_that_the_file_exempts(cluster):  # noqa: F811
     first, second, third = cluster.servers.values()
     changes(first, "topics: {audit: {replicas: 3, min.insync.replicas: 1}, log: {}}")
+    for topic in ("audit", "log"):
+        assert run(first, "produce", topic, text="record\n").returncode == 0
     text = """
         topic_defaults: {retention.ms: 1h, retention.bytes: 1GiB, cleanup.policy: compact}
         topics: {audit: {retention.ms: -1, retention.bytes: -1, min.insync.replicas: 1}, log: {}}"""
@@ -179,5 +187,5 @@ def test_new_defaults_cost_no_records_of_a_topic_that_the_file_exempts(cluster):
     assert [loss.split(":")[0] for loss in losses] == ["log"]
     assert changes(third, text) == []
     exported = third.command("export")
-    assert exported.count("cleanup.policy: delete") == 2
+    assert exported.count("cleanup.policy: delete") == 3
     assert changes(first, exported, "--prune") == []

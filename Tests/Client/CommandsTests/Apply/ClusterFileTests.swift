@@ -44,8 +44,9 @@ struct ClusterFileTests {
     func merges() throws {
         let file = try ClusterFile(
             text: """
+                x-common: &common {partitions: 2, retention.ms: 1s}
                 topics:
-                  a: &common {partitions: 2, retention.ms: 1s}
+                  a: *common
                   b: {retention.ms: 2s, <<: *common}
                 """)
         #expect(file.topics?.map(\.partitions) == [2, 2])

@@ -44,11 +44,12 @@ struct ClusterPlanTests {
             ])
     }
 
-    @Test("pruning spares absent sections, ignored topics with their subjects, and mirrored topics")
+    @Test("pruning spares absent sections, and ignored, mirrored and built-in topics")
     func spares() throws {
         var cluster = try ModelCluster(Self.everything)
         #expect(try cluster.lines("acl: {mode: off}", prunes: true) == [])
         cluster.state.topics["a"]?.mirror = "old"
+        try cluster.apply("topics: {default: {}}")
         #expect(
             try cluster.lines("{topics: {}, schemas: {}, ignore_topics: b}", prunes: true) == [])
         #expect(try cluster.lines("topics: {a: {partitions: 9}}") == [])

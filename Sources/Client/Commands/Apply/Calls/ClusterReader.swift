@@ -88,7 +88,14 @@ struct ClusterReader: Sendable {
     }
 
     private func readCaller() async throws -> ClusterSnapshot.Caller {
-        let answer = try await client.read(Cordwood_V1_DescribeCallerRequest())
+        let answer: Cordwood_V1_DescribeCallerResponse
+        do throws(CordwoodError) {
+            answer = try await client.read(Cordwood_V1_DescribeCallerRequest())
+        } catch {
+            // A server that enforces its rules describes only callers with a name.
+            guard error.code == .notAuthenticated else { throw error }
+            return ClusterSnapshot.Caller(principal: .anonymous, isAdministrator: false)
+        }
         var principal = Principal(name: answer.principal, proof: .nothing)
         principal.groups = answer.groups
         return ClusterSnapshot.Caller(
@@ -101,14 +108,15 @@ struct ClusterReader: Sendable {
     private func readRegistry() async throws -> RegistryCopy {
         var registry = RegistryCopy()
         let defaults = try await client.describeSubject("")
-        registry.defaults = Self.own(defaults)
+        registry.defaults = Self.own(defaults, inheritsNormalize: false)
         registry.mode = defaults.mode
         guard sections.contains(.schemas) else { return registry }
         var names = try await client.allSubjects(includingDeleted: true).map(\.name)
         let known = Set(names.map(ExactName.init))
         // A subject without versions is not listed, and may have settings.
         names += (file?.subjects ?? []).map(\.name).filter { !known.contains(ExactName($0)) }
-        for subject in try await Self.each(names, readSubject) { registry[subject.name] = subject }
+        let subjects = try await Self.each(names) { try await readSubject($0, in: defaults) }
+        for subject in subjects { registry[subject.name] = subject }
         // A schema can reference a subject that the caller may not describe.
         while let reference = registry.missingReferences.first {
             var subject = registry[reference.subject]
@@ -121,9 +129,12 @@ struct ClusterReader: Sendable {
         return registry
     }
 
-    private func readSubject(_ name: String) async throws -> RegistryCopy.Subject {
+    private func readSubject(_ name: String, in registry: Cordwood_V1_Subject) async throws
+        -> RegistryCopy.Subject
+    {
         let found = try await client.describeSubject(name)
-        var subject = RegistryCopy.Subject(name: name, settings: Self.own(found), mode: found.mode)
+        let settings = Self.own(found, inheritsNormalize: registry.normalize)
+        var subject = RegistryCopy.Subject(name: name, settings: settings, mode: found.mode)
         for version in found.versions {
             let schema = try await readSchema(version.version, of: name)
             subject.versions.append(
@@ -152,9 +163,15 @@ struct ClusterReader: Sendable {
                 ?? RegistryCopy.noMetadata)
     }
 
-    private static func own(_ subject: Cordwood_V1_Subject) -> [String: String] {
+    private static func own(_ subject: Cordwood_V1_Subject, inheritsNormalize: Bool) -> [String:
+        String]
+    {
         var settings = subject.options
         if subject.isLevelSet { settings[SettingKind.levelName] = subject.level }
+        // Servers of earlier releases report only the value that applies.
+        if subject.normalize != inheritsNormalize {
+            settings[SettingKind.normalizeName] = "\(subject.normalize)"
+        }
         return settings
     }
 

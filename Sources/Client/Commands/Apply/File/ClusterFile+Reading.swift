@@ -12,13 +12,16 @@ extension ClusterFile {
     /// The largest file in bytes, which leaves room for a full schema registry.
     static let sizeMax = 64 << 20
     static let ignoredTopicsKey = "ignore_topics"
+    /// The beginning of top-level keys that only hold anchors, as in Compose files.
+    private static let anchorsPrefix = "x-"
 
     /// Reads a file, and checks everything that does not depend on the cluster.
     ///
     /// A section without a value counts as absent, so that a file that was cut off prunes nothing.
     init(_ root: SettingsTree, loading load: SchemaLoader) throws(Fault) {
         self.init()
-        for (key, node) in try root.entries(like: "topics:") {
+        for (key, node) in try root.entries(like: "topics:")
+        where !key.hasPrefix(Self.anchorsPrefix) {
             try node.requireKey(
                 key, among: Section.allCases.map(\.rawValue) + [Self.ignoredTopicsKey])
             guard !node.isNull else { continue }

@@ -24,6 +24,8 @@ extension ClusterPlan {
         }
     }
 
+    /// The default of `book.topic`, which each start of a server creates again.
+    private static let bookTopic = "default"
     private static let durabilityName = "durability"
 
     /// Plans the defaults, and the topics that the file lists.
@@ -61,7 +63,8 @@ extension ClusterPlan {
 
     /// Plans the deletion of the topics that the file does not list.
     mutating func planTopicDeletions(of file: ClusterFile, in cluster: ClusterSnapshot) {
-        guard let listed = file.topics.map({ Set($0.map(\.name)) }) else { return }
+        guard let topics = file.topics else { return }
+        let listed = Set(topics.map(\.name) + [Self.bookTopic])
         for (name, topic) in cluster.topics.sorted(by: { $0.key < $1.key })
         where !listed.contains(name) && topic.mirror == nil && !file.ignores(topic: name) {
             if prunes {
