@@ -161,6 +161,7 @@ def test_topics_are_deleted_by_names_and_patterns_after_one_question(server):
     assert attempt(server, *words, typing="other")[0] == USAGE
     assert attempt(server, *words, "missing", "--yes")[0] == NOT_FOUND
     assert attempt(server, *words, "--pattern", "tmp-*", "--yes")[0] == NOT_FOUND
+    assert attempt(server, *words, "__cordwood_groups", "--yes")[0] == FAILED
     assert "--pattern 'tmp-.*'" in attempt(server, "topic", "delete", "tmp-*", "--yes")[1]
     before = names(server, "topic")
     assert doomed <= before
@@ -217,7 +218,8 @@ def test_dead_letters_go_back_once_with_their_headers(cluster, server):  # noqa:
             return [row["sent"] for row in rows(server, "group", "redrive", queue.name, *options)]
 
         assert sent("--dry-run") == [3]
-        assert attempt(server, "group", "redrive", queue.name)[0] == USAGE
+        status, output = attempt(server, "group", "redrive", queue.name)
+        assert status == USAGE and f"3 records for {queue.name}" in output
         assert attempt(server, "group", "redrive", queue.name, "-n", "1", typing=queue.name)[0] == 0
         assert sent("--yes") == [2]
         assert sent("--yes", "--from", "1", "-n", "1") == [1]

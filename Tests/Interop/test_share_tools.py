@@ -123,7 +123,7 @@ def test_command_line_and_metrics(binary, cluster):
         groups = table(queue.run("group list"))
         columns = ["TYPE", "MEMBERS", "LAG-RECORDS", "IN-FLIGHT", "DEAD-LETTERS"]
         assert [groups["jobs"][each] for each in columns] == ["share", "1", "2", "1", "3"]
-        assert [groups["plain"][each] for each in columns] == ["classic", "0", "-", "-", "-"]
+        assert [groups["plain"][each] for each in columns] == ["classic", "0", "7", "-", "-"]
         assert queue.json("group list")[0]["dead_letters"] == 3
         _, members, offsets = queue.run("group describe jobs").split("\n\n")
         assert "jobs:0" in members and table(offsets)["jobs"]["START-OFFSET"] == "5"

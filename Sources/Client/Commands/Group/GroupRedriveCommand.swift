@@ -91,7 +91,7 @@ struct GroupRedriveCommand: Verb {
     }
 
     private func confirm(_ plan: RedriveTally, _ session: Session) async throws {
-        session.console.write(plan.skippedText + plan.listing.table())
+        session.console.write(plan.skippedText + plan.planText)
         try await Confirmation.ask(
             "This appends \(HumanText.noun(plan.sentCount, "record")) again, for all consumers.",
             name: group, repeated: "Repeat the command with --yes.", session)

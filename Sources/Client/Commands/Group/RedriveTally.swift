@@ -28,6 +28,12 @@ struct RedriveTally {
         return HumanText.lines(reasons + [more > 0 ? "skipped \(more) more" : nil])
     }
 
+    /// A line for each topic that would get records.
+    var planText: String {
+        HumanText.lines(
+            sent.sorted { $0.key < $1.key }.map { "\(HumanText.noun($1, "record")) for \($0)" })
+    }
+
     var listing: Listing {
         Listing(
             Set(sent.keys).union(skipped.keys).sorted().map { topic in

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import ArgumentParser
+internal import ClusterCore
 internal import CordwoodClient
 internal import Faults
 
@@ -25,6 +26,10 @@ struct TopicDeleteCommand: Verb {
 
     func check() throws(Fault) {
         try options.check(topics, noun: "topic")
+        // The server would refuse it only after the topics before it were deleted.
+        if let topic = topics.first(where: TopicName.isInternal), !options.isSingle(topics) {
+            throw Fault(.invalidTopicName, "\(topic) is an internal topic and cannot be deleted")
+        }
         for topic in topics {
             guard let hint = NamePattern.hint(forName: topic) else { continue }
             throw Fault(.invalidTopicName, "a topic name cannot contain *", hint: hint)
