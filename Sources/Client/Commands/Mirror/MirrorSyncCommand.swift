@@ -104,10 +104,10 @@ struct MirrorSyncCommand: Verb {
             } + synced.warnings
     }
 
-    /// The first pattern that has yielded no offset.
+    /// The first pattern that has yielded neither an offset nor a decision.
     static func firstUnmatched(
         of patterns: [String], in synced: Cordwood_V1_SyncMirrorResponse
     ) -> String? {
-        Mirror.unmatched(patterns, among: synced.offsets.map(\.group)).first
+        Mirror.unmatched(patterns, among: synced.offsets.map(\.group) + synced.decidedGroups).first
     }
 }

@@ -30,6 +30,8 @@ package final class MirrorCommands {
         package var activeGroups: [String]
         /// The consequences for groups that need records from before the mirror's start time.
         package var warnings: [String] = []
+        /// The groups whose positions were overwritten or kept, even without offsets at the source.
+        package var decidedGroups: [String] = []
     }
 
     /// The result of `mirror promote`.
@@ -367,8 +369,14 @@ package final class MirrorCommands {
             .then { [context] (consumers, next: @escaping Completion<OffsetImportResult>) in
                 let active = consumers.map(\.group.id)
                 context.callController(refresh) { result in
-                    let offsets = result.map { Self.offsets(in: $0.groups, of: topics) }
-                    next(offsets.map { OffsetImportResult(offsets: $0, activeGroups: active) })
+                    next(
+                        result.map { response in
+                            OffsetImportResult(
+                                offsets: Self.offsets(in: response.groups, of: topics),
+                                activeGroups: active,
+                                decidedGroups: policy == .report ? [] : response.groups.map(\.group)
+                            )
+                        })
                 }
             }
             .then { [self] (result, next: @escaping Completion<OffsetImportResult>) in

@@ -671,6 +671,9 @@ public nonisolated struct Cordwood_V1_SyncMirrorResponse: Sendable {
   /// The groups that need records from before the mirror's start time, as text for people.
   public var warnings: [String] = []
 
+  /// The groups to which `overwrite` or `keep` was applied, including those without `offsets`.
+  public var decidedGroups: [String] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -1870,7 +1873,7 @@ nonisolated extension Cordwood_V1_SyncMirrorRequest: SwiftProtobuf.Message, Swif
 
 nonisolated extension Cordwood_V1_SyncMirrorResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".SyncMirrorResponse"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}offsets\0\u{3}active_groups\0\u{2}&warnings\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}offsets\0\u{3}active_groups\0\u{2}&warnings\0\u{4}d\u{1}decided_groups\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1881,6 +1884,7 @@ nonisolated extension Cordwood_V1_SyncMirrorResponse: SwiftProtobuf.Message, Swi
       case 1: try { try decoder.decodeRepeatedMessageField(value: &self.offsets) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.activeGroups) }()
       case 40: try { try decoder.decodeRepeatedStringField(value: &self.warnings) }()
+      case 140: try { try decoder.decodeRepeatedStringField(value: &self.decidedGroups) }()
       default: break
       }
     }
@@ -1896,6 +1900,9 @@ nonisolated extension Cordwood_V1_SyncMirrorResponse: SwiftProtobuf.Message, Swi
     if !self.warnings.isEmpty {
       try visitor.visitRepeatedStringField(value: self.warnings, fieldNumber: 40)
     }
+    if !self.decidedGroups.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.decidedGroups, fieldNumber: 140)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1903,6 +1910,7 @@ nonisolated extension Cordwood_V1_SyncMirrorResponse: SwiftProtobuf.Message, Swi
     if lhs.offsets != rhs.offsets {return false}
     if lhs.activeGroups != rhs.activeGroups {return false}
     if lhs.warnings != rhs.warnings {return false}
+    if lhs.decidedGroups != rhs.decidedGroups {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -148,6 +148,7 @@ extension Cordwood_V1_SyncMirrorResponse {
     init(_ synced: MirrorCommands.OffsetImportResult) {
         self.init()
         activeGroups = synced.activeGroups
+        decidedGroups = synced.decidedGroups
         warnings = synced.warnings
         offsets = synced.offsets.map { entry in
             .with {

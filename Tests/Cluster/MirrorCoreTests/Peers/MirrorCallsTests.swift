@@ -186,7 +186,7 @@ struct MirrorCallsTests {
     @Test("decoding a mirror report skips a finding of an unknown kind")
     func unknownNote() {
         var bytes = MirrorReport(findings: [.init(mirror: "m", finding: .groupCount(8))]).encoded
-        bytes[8] = 6
+        bytes[8] = 255
         #expect(MirrorReport(decoding: bytes)?.findings == [])
     }
 }
