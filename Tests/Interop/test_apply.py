@@ -11,7 +11,7 @@ import pytest
 
 from cluster import SECONDS, cluster  # noqa: F401
 from guide import Reader
-from server import Server
+from server import Server, eventually
 
 GUIDE = pathlib.Path(__file__).resolve().parents[2] / "docs/guides/apply.md"
 NOTHING = "{topics: {}, groups: {}, schema_defaults: {}, schemas: {}, quotas: [], " \
@@ -173,6 +173,26 @@ def test_the_caller_can_replace_its_own_rule_but_not_lose_it(server, tmp_path):
         assert refused.returncode == 1 and "would lock you out" in refused.stderr
     assert [row["action"] for row in changes(server, own, *options)] == ["create", "delete"]
     assert changes(server, own, *options) == []
+
+
+def test_a_run_that_stops_says_so_and_has_deleted_nothing(server):
+    changes(server, """
+        topics: {old: {}}
+        acl: {mode: enforce, rules: [{allow: '*', operations: all, topic: '*'},
+                                     {allow: '*', operations: describe-configs, cluster: true}]}
+        """, "--server", f"unix:{server.data}/admin/socket")
+    result = apply(server, "{topics: {new: {}}, quotas: [{user: a, read: 1MB}]}", "--prune", "-y")
+    assert result.returncode == 4 and "stopped after the first 1 of 3 changes" in result.stderr
+    assert names(server) == ["new", "old"]
+
+
+def test_a_mirrored_topic_is_neither_exported_nor_pruned(server, make_server):
+    changes(server, "topics: {copied: {retention.ms: 9d}}")
+    target = make_server({"mirror.sources.old.bootstrap": server.kafka})
+    target.command("mirror", "add", "old", "--topics", "copied")
+    eventually(lambda: names(target) == ["copied"], SECONDS, "the copy")
+    assert changes(target, "topics: {}", "--prune", "--yes") == []
+    assert "copied" not in target.command("export")
 
 
 def test_new_defaults_cost_no_records_of_a_topic_that_the_file_exempts(cluster):  # noqa: F811
