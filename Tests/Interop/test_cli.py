@@ -141,18 +141,19 @@ def test_topics_are_made_listed_changed_and_deleted(cordwood):
     (["topic", "create", "default"], 1, "CW-1003"),
     (["produce", "default", "--file", "/no/such/file"], 1, "CW-6001"),
 ])
-def test_errors_have_three_lines_and_a_stable_status(cordwood, arguments, status, code):
+def test_errors_have_a_code_and_a_stable_status(cordwood, arguments, status, code):
     result = cordwood(*arguments, data=b"x\n", status=None)
     told = result.stderr.decode().rstrip("\n").splitlines()
     assert result.returncode == status, told
-    assert code in result.stderr.decode() and len(told) == 3, told
+    assert told[0].startswith("error: ") and told[0].endswith(f"[{code}]"), told
+    assert [line[:7] for line in told[1:]] in ([], ["  try: "]), told
     assert result.stdout == b""
 
 
 def test_a_server_that_is_not_there_is_said_so(cordwood):
     result = cordwood("topic", "list", server="127.0.0.1:1", status=None)
     assert result.returncode not in (0, 2) and "CW-5001" in result.stderr.decode()
-    assert len(result.stderr.decode().rstrip("\n").splitlines()) == 3
+    assert "try: Start a server" in result.stderr.decode()
 
 
 @pytest.mark.parametrize("arguments", [

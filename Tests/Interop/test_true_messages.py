@@ -103,6 +103,6 @@ def test_dev_names_the_data_of_a_cluster_beside_its_own(binary, tmp_path):
         try:
             assert process.stdout.readline()
             process.send_signal(signal.SIGINT)
-            assert "use them with --servers 3" in process.communicate(timeout=SECONDS)[1]
+            assert "start it with --servers 3" in process.communicate(timeout=SECONDS)[1]
         finally:
             process.kill()

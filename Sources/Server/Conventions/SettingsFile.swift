@@ -155,8 +155,11 @@ public struct SettingsFile {
         do {
             data = try Data(contentsOf: URL(filePath: path))
         } catch {
+            // A path without readable attributes is reported with the error of the read.
+            let type = (try? FileManager.default.attributesOfItem(atPath: path))?[.type]
             let reason =
                 switch (error as? CocoaError)?.code {
+                case _ where type as? FileAttributeType == .typeDirectory: "it is a directory"
                 case .fileReadNoSuchFile?: "no such file"
                 case .fileReadNoPermission?: "permission denied"
                 default: "\(error)"

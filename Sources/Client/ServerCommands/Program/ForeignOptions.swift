@@ -73,6 +73,7 @@ enum ForeignOptions {
             ["--partitions", "--num", "-n"], in: ["topic add-partitions"],
             "use --total, with the number of partitions afterwards"),
         Row(["--offset"], in: ["topic trim"], "use --before"),
+        Row(["--regex", "-r"], in: ["topic delete"], "use --pattern REGEX"),
         Row(["--list"], in: ["topic"], "use cordwood topic list"),
         Row(["--create"], in: ["topic"], "use cordwood topic create TOPIC"),
         Row(["--describe"], in: ["topic"], "use cordwood topic describe TOPIC"),

@@ -31,8 +31,8 @@ enum DevelopmentData {
             isUsed("\(path)/\(DevCluster.folderPrefix)\($0)")
         }
         if let clusterSize, servers == 1 {
-            return "\(path) also holds the topics of a cluster, which this single server does not "
-                + "have; use them with --servers \(clusterSize)"
+            return "\(path) also holds the data of a cluster, which this single server does not "
+                + "use; start it with --servers \(clusterSize)"
         }
         if let clusterSize, clusterSize > servers, !isFresh {
             return "\(path) holds a cluster of \(clusterSize) servers, and only \(servers) of them "
@@ -40,8 +40,8 @@ enum DevelopmentData {
         }
         guard servers > 1, isUsed(path) else { return nil }
         return
-            "\(path) also holds the topics of a single server, which this cluster does not have; "
-            + "use them without --servers"
+            "\(path) also holds the data of a single server, which this cluster does not use; "
+            + "start it without --servers"
     }
 
     /// Deletes the data of all servers of a cluster, or of none.

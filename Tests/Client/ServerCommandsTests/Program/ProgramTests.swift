@@ -30,7 +30,7 @@ struct ProgramTests {
             captured.console == """
                 error: unknown command 'cordwood prodcue'  [CW-6003]
                   why: The commands of cordwood are: dev, serve, produce, consume, topic, group, \
-                transaction, schema, cluster, remote, mirror, members, ready, clients, top, trace, acl, user, quota, \
+                transaction, schema, apply, export, cluster, remote, mirror, members, ready, clients, top, trace, acl, user, quota, \
                 login, logout, context, config, cert, bench, debug, errors, completion, version.
                   try: cordwood produce
 
@@ -54,7 +54,7 @@ struct ProgramTests {
             ["produce", "orders", "--timeout", "5"], ["produce", "orders", "-H", "nothing"],
             ["consume", "orders", "-n", "0"], ["consume", "orders", "-f", "%q"],
             ["produce", "orders", "-k", "a", "-f", "%k %v\\n"],
-            ["produce", "orders", "--whole", "-D", ";"], ["topic", "delete", "orders", "extra"],
+            ["produce", "orders", "--whole", "-D", ";"], ["topic", "describe", "orders", "extra"],
         ])
     func wrongUsage(arguments: [String]) async {
         let captured = CapturedSession()

@@ -29,11 +29,11 @@ struct DevClusterTests {
         }
         for number in 1...3 { try use("/server-\(number)") }
         #expect(note(servers: 3).isEmpty)
-        #expect(note(servers: 1, isFresh: true).hasSuffix("use them with --servers 3"))
+        #expect(note(servers: 1, isFresh: true).hasSuffix("start it with --servers 3"))
         #expect(note(servers: 2).contains("a cluster of 3 servers, and only 2 of them start"))
         #expect(note(servers: 2, isFresh: true).isEmpty)
         try use("")
-        #expect(note(servers: 3).hasSuffix("use them without --servers"))
+        #expect(note(servers: 3).hasSuffix("start it without --servers"))
     }
 
     // MARK: - Settings

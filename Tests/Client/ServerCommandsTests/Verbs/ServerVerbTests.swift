@@ -71,7 +71,7 @@ struct ServerVerbTests {
         }
     }
 
-    @Test("a check says everything that is wrong, each in three lines, and ends with 1")
+    @Test("a check says everything that is wrong, and ends with 1")
     func check() async throws {
         try await withFile(Array("log.levle: debug\ndisk.low: much\n".utf8)) { path in
             let checked = await run("config", "check", "--config", path)

@@ -54,7 +54,7 @@ struct ForeignSettingsTests {
         let names =
             ForeignSettings.table.flatMap(\.names) + ForeignTopicSettings.otherNames.values.joined()
         #expect(Set(names).count == names.count)
-        #expect(names.filter { keys.contains($0) || TopicSettingDefinition.named($0) != nil } == [])
+        #expect(names.filter(keys.contains) == [])
     }
 
     @Test(

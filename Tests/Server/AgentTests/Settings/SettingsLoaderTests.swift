@@ -121,6 +121,26 @@ struct SettingsLoaderTests {
         #expect(fault.hint == "Did you mean listen.grpc.address?")
     }
 
+    @Test(
+        "invalid YAML has a hint only for a character that cannot be seen",
+        arguments: [
+            ("node:\n\tid: a\n", "Indent with spaces, not tabs."),
+            (
+                "node:\u{A0}a\nlog:\n  level: info\n",
+                "Line 1 has a no-break space; replace it with an ordinary one."
+            ),
+            ("node: [\n", nil),
+        ] as [(String, String?)])
+    func invisibleCharacter(text: String, hint: String?) throws {
+        #expect(try faults(text).map(\.hint) == [hint])
+    }
+
+    @Test("a directory in place of the file is named as such")
+    func directoryAsFile() {
+        let faults = SettingsLoader(file: "/").check()
+        #expect(faults.map(\.message) == ["cannot read /: it is a directory"])
+    }
+
     @Test("an unknown variable and an unknown flag are refused like keys")
     func unknownElsewhere() {
         let faults = SettingsLoader(

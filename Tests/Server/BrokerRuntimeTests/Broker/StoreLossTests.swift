@@ -86,7 +86,7 @@ struct StoreLossTests {
             broker = try BrokerFixture.open(disk)
         } catch let fault as Fault {
             #expect(fault.message.contains("/data/"), "\(fault)")
-            #expect(fault.hint?.contains("cordwood debug repair") == true, "\(fault)")
+            #expect(fault.advice?.contains("cordwood debug repair") == true, "\(fault)")
             return nil
         }
         var found: [[Int]]? = []
