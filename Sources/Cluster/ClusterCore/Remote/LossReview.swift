@@ -2,8 +2,8 @@
 
 /// The problems for the missing and damaged objects that the metadata log has recorded.
 ///
-/// It advises a deletion only of records that are on no disk. If a replica has not responded, the
-/// advice leaves it to the operator to establish that the replica's disk is lost.
+/// It advises a deletion only of records that are on no disk. So each replica must have responded,
+/// unless its server is being removed.
 struct LossReview {
     /// The most logs that get a problem of their own.
     private static let namedMax = 10
@@ -37,14 +37,20 @@ struct LossReview {
             return "Wait for the upload, and find out what has deleted or changed the object, such "
                 + "as a lifecycle rule."
         }
-        // Do not advise removing a silent server: its replicas cannot move until the loss is gone.
-        let rescue =
-            loss.silentServers.isEmpty
-            ? "\(Self.putBack). Otherwise"
-            : "\(Self.putBack), or start \(ClusterSurvey.list(loss.silentServers)), whose disk may "
-                + "have the records. Only if that disk is lost for good,"
+        guard !loss.silentServers.isEmpty else {
+            return "\(Self.putBack). Otherwise \(givingUp(loss, before: end))"
+        }
+        // The removal of a server waits for this loss, so the advice must go on from there.
+        let isRemoving = loss.silentServers.allSatisfy { cluster.server($0)?.mode == .draining }
+        return "\(Self.putBack), or start \(ClusterSurvey.list(loss.silentServers)), whose disk "
+            + "may have the records. If that disk is lost for good, "
+            + (isRemoving ? givingUp(loss, before: end) : "remove the server.")
+    }
+
+    /// The advice to save the readable records before an offset, and to delete the others.
+    private func givingUp(_ loss: ArchiveLoss, before end: Int64) -> String {
         let topic = cluster.topic(id: loss.log.topic)?.name ?? ""
-        return "\(rescue) export the readable records before offset \(end) with "
+        return "export the readable records before offset \(end) with "
             + "`cordwood consume \(topic) -p \(loss.log.partition) --to \(end) -o jsonl`, which "
             + "stops at each lost object and continues behind it with --from. Then give up all "
             + "records before that offset: "

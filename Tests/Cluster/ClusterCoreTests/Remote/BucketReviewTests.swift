@@ -67,6 +67,27 @@ struct BucketReviewTests {
         #expect(names() == ["restoring"])
     }
 
+    @Test("the advice for a lost object leads on if a silent server never returns")
+    mutating func lostObjectBesideSilentServer() throws {
+        let topic = TopicID(high: 1, low: 2)
+        cluster.apply(
+            .topic(
+                .create(
+                    id: topic, name: "orders", partitions: [ReplicaSet(voters: [1])], settings: []))
+        )
+        cluster.apply(.server(.admit(store: StoreID(rawValue: 2), name: "b", silent: nil)))
+        var loss = ArchiveLoss(log: LogID(topic: topic, partition: 0), reason: "r")
+        loss.unreadable = 0..<7
+        loss.silentServers = [2]
+        cluster.remote.losses = [loss]
+        let first = try #require(LossReview(cluster: cluster).problems.first).remedy
+        #expect(first.hasSuffix("If that disk is lost for good, remove the server."))
+        cluster.apply(.server(.setMode(2, .draining)))
+        let remedy = try #require(LossReview(cluster: cluster).problems.first).remedy
+        #expect(remedy.contains("start server 2, whose disk may have the records. If that disk"))
+        #expect(remedy.hasSuffix("cordwood topic trim orders -p 0 --before 7"))
+    }
+
     @Test("a lost object names its partition, and is no failed replica")
     mutating func lostObject() {
         let topic = TopicID(high: 1, low: 2)
