@@ -7,6 +7,7 @@ import ssl
 import types
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote, urlencode
 
 import confluent_kafka
@@ -275,6 +276,23 @@ def test_a_search_of_large_records_is_bounded(site):
     site.create("large", *[{"value": b"x" * 900_000}] * 80, {"value": "needle"})
     places, scanned = site.search("large", text="needle")
     assert places == [(0, 80)] and sum(scanned) == 81 and max(scanned) <= 75
+
+
+def test_searches_share_the_memory_and_the_time_of_a_server(make_server):
+    site = Site(make_server({"memory.responses": "1MiB"}), url=None, plain=None)
+    site.create("tight", *[{"value": b"x" * 50_000}] * 40)
+    places, scanned = site.search("tight", text="x")
+    assert places == [(0, offset) for offset in range(40)]
+    assert max(scanned) == 3, "an eighth of the budget is reached by three records"
+
+    # The quota makes searches wait, so that they overlap.
+    site.server.command("quota", "set", "--user", "*", "--read", "1kB")
+    with ThreadPoolExecutor() as pool:
+        path = "/api/v1/topics/tight/search?text=y"
+        statuses = list(pool.map(lambda _: call(site.server, path)[0], range(3)))
+    assert statuses.count(429) == 1 and set(statuses) <= {200, 429, 504}
+    site.server.command("quota", "remove", "--user", "*")
+    assert site.search("tight", text="y")[0] == []
 
 
 def test_a_search_in_the_console_pauses_and_continues(site, console):
