@@ -5773,7 +5773,7 @@ export async function identify() {
 """#),
         ConsoleFile(
             path: "/console/settings.js", contentType: "text/javascript; charset=utf-8",
-            etag: #""a65cb946771f8455""#,
+            etag: #""c55ae81729d0ffe0""#,
             content: #"""
 // SPDX-License-Identifier: Apache-2.0
 // Shows and changes the settings of a topic or a group.
@@ -5867,9 +5867,11 @@ function add(listed, save) {
   const description = h("p"), range = h("small"), input = h("input");
   function describe() {
     const name = choice.value, definition = DEFINITIONS[name];
-    const current = listed.find((each) => each.name === name)?.value ?? definition?.initial;
+    const current = listed.find((each) => each.name === name)?.value;
     say(description, definition?.description ?? "");
-    say(range, definition ? `Valid values: ${definition.range}. Now: ${setting(name, current) || "empty"}.` : "");
+    if (!definition) return say(range, "");
+    const value = setting(name, current ?? definition.initial) || "empty";
+    say(range, `Valid values: ${definition.range}. ${current === undefined ? "Built-in default" : "Now"}: ${value}.`);
   }
   dialog(
     "Add a setting",
