@@ -20,6 +20,8 @@ from stores import bucket, object_store  # noqa: F401
 from tiers import EARLIEST
 
 HOUR = 3_600_000
+# The attribute of a batch that holds a marker.
+CONTROL = 0x20
 
 
 def write_at(side, topic, hours_ago, values):
@@ -170,8 +172,11 @@ def test_transactions_end_as_at_a_source_that_has_removed_their_markers(source, 
         producer.produce(topic, "value", key, 0)
         assert producer.flush(SECONDS) == 0
 
-    def marker_count():
-        return sum(bool(each[22] & 0x20) for each in source.batches(topic))
+    def is_compacted():
+        # Kafka removes the aborted record, but keeps the last marker of each producer.
+        if KAFKA:
+            return 0 not in source.read(topic, isolation="read_uncommitted")
+        return not any(each[22] & CONTROL for each in source.batches(topic))
 
     send(first, "aborted")
     send(second, "committed")
@@ -181,8 +186,7 @@ def test_transactions_end_as_at_a_source_that_has_removed_their_markers(source, 
     first.abort_transaction(SECONDS)
     second.commit_transaction(SECONDS)
     source.settle(topic)
-    # Kafka keeps the marker of a transaction that still has records.
-    compact_until(source, topic, lambda: marker_count() == (1 if KAFKA else 0))
+    compact_until(source, topic, is_compacted)
     source.configure(topic, {"min.compaction.lag.ms": HOUR})
     for producer, key in ((first, "next"), (second, "dropped")):
         producer.begin_transaction()
@@ -216,6 +220,10 @@ def test_a_key_whose_tombstone_was_never_copied_prevents_the_promotion(source, t
     target.run("topic", "delete", topic, "--yes")
     eventually(lambda: target.status()["topics"])
     target.catch_up(source, topic)
+    # The request of an earlier client has only field 1, the topic.
+    promote = target.first.channel().unary_unary("/cordwood.v1.ClusterService/PromoteTopics")
+    with pytest.raises(grpc.RpcError, match="records were not compared"):
+        promote(bytes([0x0a, len(topic)]) + topic.encode(), timeout=SECONDS)
     target.run("mirror", "promote", topic)
     assert set(target.read(topic).values()) == {"kept=value", "filler=x"}
 
