@@ -76,10 +76,12 @@ struct TopicServiceProvider: Cordwood_V1_TopicService.ServiceProtocol {
             let partitions = try (0..<topic.partitionCount).map { number throws(Fault) in
                 try scope.partition(topic.name, number, for: .describe)
             }
-            for (partition, found) in zip(partitions, await broker.describe(partitions)) {
+            let descriptions = await broker.describe(partitions)
+            // This message keeps its fields on the heap, so each append to one would copy the array.
+            response.partitions = zip(partitions, descriptions).map { partition, found in
                 var message = Cordwood_V1_Partition(found)
                 addReplicas(of: partition, in: topic, to: &message)
-                response.partitions.append(message)
+                return message
             }
             if broker.servers.count <= 1 { response.soleServer = broker.nodeID }
             if let (point, now) = broker.newestPoint(of: topic) {
