@@ -68,7 +68,7 @@ struct SpellingTests {
     @Test(
         "a time that its type cannot hold exactly is refused",
         arguments: [
-            ("date", "2026-02-30"), ("date", "01/02/2026"), ("date", "20260131"),
+            ("date", "2026-02-30"), ("date", "01/02/2026"), ("date", "20260131"), ("date", "46053"),
             ("date", "2026-01-31 10:00:00"), ("time-millis", "24:00"), ("time-millis", "10:00Z"),
             ("timestamp-millis", "2026-01-31T10:00:00.0001Z"),
             ("timestamp-millis", "2026-01-31 10:00 CET"), ("timestamp-nanos", "2300-01-01"),

@@ -68,7 +68,7 @@ struct CSVReader: RecordReader {
                 continue
             }
             let known = if let columns { columns } else { try takeColumns(from: row, layout) }
-            if row == header || isUnderline(row, layout) { continue }
+            guard row != header, try !isUnderline(row, layout) else { continue }
             return try parts(of: row, known, layout)
         }
         if isAtEnd, columns == nil, titleCount > 0 {
@@ -90,10 +90,21 @@ struct CSVReader: RecordReader {
         return found
     }
 
-    /// Whether a row is the dashes that `sqlcmd` and `sqlplus` print below the header.
-    private func isUnderline(_ row: CSVRows.Row, _ layout: CSVLayout) -> Bool {
-        row.line == layout.firstRows.first?.line && row.quotedCount == 0 && header != nil
-            && row.cells.allSatisfy { $0.count > 1 && $0.allSatisfy { $0 == UInt8(ascii: "-") } }
+    /// Whether a row is the dashes that `sqlcmd` prints below the header.
+    ///
+    /// - Throws: For the rule of a table whose cells are aligned with spaces.
+    private func isUnderline(_ row: CSVRows.Row, _ layout: CSVLayout) throws(BadInput) -> Bool {
+        let dash = UInt8(ascii: "-")
+        guard row.line == layout.firstRows.first?.line, row.quotedCount == 0, header != nil,
+            row.cells.joined().allSatisfy("-+: ".utf8.contains),
+            row.cells.contains(where: { $0.count { $0 == dash } > 2 })
+        else { return false }
+        guard row.cells.allSatisfy({ !$0.isEmpty && $0.allSatisfy { $0 == dash } }) else {
+            throw BadInput(
+                "it is the rule of an aligned table, not CSV",
+                hint: "Export CSV, as with psql --csv or sqlite3 -csv -header.")
+        }
+        return true
     }
 
     private func parts(of row: CSVRows.Row, _ columns: CSVColumns, _ layout: CSVLayout)

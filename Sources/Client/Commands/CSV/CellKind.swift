@@ -17,7 +17,7 @@ enum CellKind {
         let text = Self.folded(cell)
         if text.isEmpty {
             self = .empty
-        } else if Self.marks.contains(text) || text.allSatisfy({ $0 == "-" }) {
+        } else if Self.marks.contains(text) || text.allSatisfy({ $0 == "-" || $0 == " " }) {
             self = .missing
         } else if Self.isValue(text) {
             self = .value

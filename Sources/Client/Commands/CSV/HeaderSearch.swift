@@ -12,6 +12,8 @@ struct HeaderSearch {
     /// The number of rows that are examined.
     private static let rowsMax = 200
 
+    private static let unitsHint = " For a header of two rows, name the second and add --columns."
+
     private let rows: [CSVRows.Row]
     private let kinds: [[CellKind]]
     private let isSingleColumn: Bool
@@ -36,7 +38,9 @@ struct HeaderSearch {
         if let rival = rival(of: index, isConfirmed: confirmed != nil) {
             let lines = [rival, index].sorted().map { "line \(rows[$0].line) (\(excerpt($0)))" }
             throw BadInput(
-                "the header may be \(lines[0]) or \(lines[1])", hint: "Name it with --header-line.")
+                "the header may be \(lines[0]) or \(lines[1])",
+                hint: "Name it with --header-line."
+                    + (abs(rival - index) == 1 ? Self.unitsHint : ""))
         }
         guard !hasValues(index) else {
             throw BadInput(
@@ -78,6 +82,10 @@ struct HeaderSearch {
     /// Another row that may be the header, or data that the choice would skip.
     private func rival(of header: Int, isConfirmed: Bool) -> Int? {
         if let above = (0..<header).first(where: { competes($0, with: header) }) { return above }
+        // A row of units has text above a column of values.
+        if header + 1 < rows.count, !hasValues(header + 1), namedValueColumns(header + 1) > 0 {
+            return header + 1
+        }
         let width = span(header)
         // Without values as evidence, a title directly above may be a header that lacks a cell.
         if !isConfirmed, header > 0, !followsGap(header), span(header - 1) >= width - 1 {

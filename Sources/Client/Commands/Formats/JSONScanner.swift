@@ -38,6 +38,18 @@ enum JSONScanner {
         (try? JSONParser(Array(bytes)).document())?.asNumeral?.utf8.count == bytes.count
     }
 
+    /// Removes the white space outside the strings of valid JSON, if it spans several lines.
+    static func onOneLine(_ json: [UInt8]) -> [UInt8] {
+        guard json.contains(0x0a) else { return json }
+        var isInString = false
+        var isEscaped = false
+        return json.filter { byte in
+            if byte == UInt8(ascii: "\""), !isEscaped { isInString.toggle() }
+            isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
+            return isInString || byte > 0x20
+        }
+    }
+
     private static func parts(of bytes: [UInt8], opening: Unicode.Scalar, kind: String)
         throws(BadInput) -> [Member]
     {

@@ -33,6 +33,9 @@ struct JSONMembers {
 
     /// Takes bytes that are written as text, or as base64 under a longer name.
     mutating func takeContent(_ name: String) throws(BadInput) -> [UInt8]? {
+        if case .other(let json) = values[name] {
+            values[name] = .other(JSONScanner.onOneLine(json))
+        }
         let plain = take(name)
         guard let encoded = take("\(name)_base64") else { return plain }
         guard plain == nil else { throw BadInput("it has both \(name) and \(name)_base64") }

@@ -44,15 +44,10 @@ struct JSONReader: RecordReader {
         }
         let exported = try ExportedRecord(object)
         if let keyField, exported.hasForeignMember, try keyField.isPresent(in: object) {
-            return LineFormat.Parts(value: Self.onOneLine(object))
+            return LineFormat.Parts(value: JSONScanner.onOneLine(object))
         }
         var parts = try exported.parts(preferring: decoded)
         if !keepsPartitions { parts.partition = nil }
         return parts
-    }
-
-    /// Removes line breaks and the indentation after them, which valid JSON has only outside strings.
-    private static func onOneLine(_ object: [UInt8]) -> [UInt8] {
-        object.split { $0 == 0x0a || $0 == 0x0d }.flatMap { $0.drop { $0 <= 0x20 } }
     }
 }

@@ -74,11 +74,22 @@ struct RecordParser {
             var record = Record(
                 key: parts.key ?? key, value: parts.value, headers: parts.headers + headers,
                 timestamp: parts.timestamp)
-            try encoder?.encode(&record)
+            try encode(&record)
             count += 1
             return (record, parts.partition ?? partition)
         } catch {
             throw fault(error, at: place)
+        }
+    }
+
+    private func encode(_ record: inout Record) throws(BadInput) {
+        do {
+            try encoder?.encode(&record)
+        } catch {
+            guard case .csv = form else { throw error }
+            let options =
+                "--omit-columns leaves columns out, and --header-line with --columns renames them."
+            throw BadInput(error.reason, hint: error.hint.map { "\($0) \(options)" })
         }
     }
 

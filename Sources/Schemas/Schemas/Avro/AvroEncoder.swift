@@ -6,6 +6,9 @@ internal import Bytes
 struct AvroEncoder {
     private typealias Node = AvroSchema.Node
 
+    /// The serial numbers that spreadsheets give the days of the years 2000 to 2049.
+    private static let spreadsheetDates: Range<Int64> = 36_526..<54_789
+
     private let nodes: [Node]
     private var output: [UInt8] = []
     /// Whether the value comes from the schema, where a decimal is a string of its bytes.
@@ -82,8 +85,9 @@ struct AvroEncoder {
             value.numberText.flatMap { Int64($0) } ?? value.integerText.flatMap { Int64($0) }
         guard let time = node.time, let text = value.asString else { return number }
         guard let number else { return time.count(of: text).flatMap { Int64(exactly: $0) } }
-        // The cell 20260131 is no count of days.
-        return time.kind == .date && time.text(of: Int128(number)) == nil ? nil : number
+        // The cells 20260131 and 46053 are dates that do not count days from 1970.
+        let isOtherDate = time.text(of: Int128(number)) == nil || spreadsheetDates.contains(number)
+        return time.kind == .date && isOtherDate ? nil : number
     }
 
     /// Whether a branch could take a value only in another spelling, such as `1.0` for an `int`.

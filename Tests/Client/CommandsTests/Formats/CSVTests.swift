@@ -102,6 +102,8 @@ struct CSVTests {
             ("Account;1234\nDate;Amount\n2026-01-31;5\n", "line 1 ('Account, 1234') or line 2"),
             ("Owner;Ada\n\nName;City\nBob;Paris\n", "or line 3"),
             ("Owner,Ada,\nname,city,land\nBob,Paris,France\n", "or line 2"),
+            ("id,price\n,$\n1,5\n", "or line 2"), ("id  n\n--  ---\n1   2\n", "aligned table"),
+            ("| id | n |\n|----|---|\n| 1  | 2 |\n", "aligned table"),
             ("day,mass\ndate,kg\n2026-01-31,5\n", "or line 2"),
             (",n,m\n,sum,mean\nkey,,\na,1,2\n", "or line 2"),
             ("a,b,c\n1,2,3\n\nd,e,f,g\n1,2,3,4\n", "or line 4"),

@@ -72,6 +72,13 @@ struct JSONReaderTests {
         #expect(error?.reason.prefix(reason.count) == reason[...])
     }
 
+    @Test("lose the indentation of a value, but not the spaces of its strings")
+    func indented() {
+        var reader = JSONReader()
+        let records = reader.readAll(Array("{\"value\": [\n  \"a\\\" b\\\\\", 1\n]}".utf8)).records
+        #expect(records.map(\.value) == [Array(#"["a\" b\\",1]"#.utf8)])
+    }
+
     @Test("are refused if their array is cut")
     func cutArray() {
         var reader = JSONReader()

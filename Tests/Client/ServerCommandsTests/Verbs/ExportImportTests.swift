@@ -188,7 +188,7 @@ struct ExportImportTests {
             }
             #expect(
                 await run(server, "consume t -f %k=%v;").output
-                    == #"7={"id":7};={"id":null};x={"a":{"b":"x"}};8={"id": 8};9={"id":9};"#)
+                    == #"7={"id":7};={"id":null};x={"a":{"b":"x"}};8={"id":8};9={"id":9};"#)
             await run(server, "produce t --key-field id -k a", status: .usage)
         }
     }

@@ -18,7 +18,9 @@ enum ProtoTime: String {
 
     /// The fields of the message for a text, without those that are zero.
     func fields(of text: String) -> [JSON.Member]? {
-        numbers(of: text)?.filter { $0.value != 0 }.map { JSON.Member($0.name, .numeral("\($0.value)")) }
+        numbers(of: text)?.filter { $0.value != 0 }.map {
+            JSON.Member($0.name, .numeral("\($0.value)"))
+        }
     }
 
     /// The text for the fields of a message; `nil` unless it converts back to the same fields.
