@@ -99,7 +99,7 @@ def number(text):
 def test_a_page_fits_and_is_accessible(page, path):
     page.goto(f"/#/{path}")
     expect(page.locator("h1")).to_have_text(PAGES[path] or re.compile("^Healthy"))
-    expect(page.locator(".facts, :not(.bare) > .words").first).not_to_be_empty()
+    expect(page.locator(".facts, :not(.bare) > .words:visible").first).not_to_be_empty()
     assert page.locator(".complaint").all_inner_texts() == []
     if path.endswith("messages"):
         page.locator("[role=option]").first.click()
