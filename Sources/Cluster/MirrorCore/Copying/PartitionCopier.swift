@@ -507,7 +507,8 @@ final class PartitionCopier {
         // Keep reporting an earlier failure until the queued batches have been appended.
         if queue.batches.isEmpty, !isWriting { clearFailure() }
         guard tombstones.owesRecord else { return }
-        stopFetching(.stale, "delete.retention.ms has fallen below an earlier lag of the mirror")
+        stopFetching(
+            .stale, "delete.retention.ms has changed, and the mirror's lag has exceeded it")
     }
 
     private func observe(_ position: MirrorPosition) {
