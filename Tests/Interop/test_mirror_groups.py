@@ -109,6 +109,18 @@ def test_only_a_group_that_runs_here_or_is_kept_counts_as_moved(source, target):
     assert [target.committed(group, topic).offset for group in groups] == [2, 9, 9, 9]
 
 
+def test_a_confirmed_move_covers_partitions_that_the_group_reaches_later(source, target):
+    topic = source.topic(partitions=2)
+    source.commit(topic, topic, 0)
+    mirror(source, target, topic)
+    target.commit(topic, topic, 5)
+    target.run("mirror", "sync", "--group", topic, "--keep")
+    with target.consumer(topic) as later:
+        later.commit(offsets=[TopicPartition(topic, 1, 5)], asynchronous=False)
+    [group] = inventory(target)["groups"]
+    assert [row["state"] for row in group["positions"]] == ["moved", "moved"]
+
+
 def test_the_status_compares_each_group(source, target):
     topic = mirror(source, target)
     moved, tried, late = (f"{topic}.{name}" for name in ("moved", "tried", "late"))

@@ -156,6 +156,14 @@ package struct InventoryGroup: Sendable {
         for index in unconfirmed { positions[index].state = .moved }
     }
 
+    /// Extends an operator's confirmation to the partitions in which the group has committed later.
+    mutating func extendConfirmation() {
+        guard positions.contains(where: \.isConfirmed) else { return }
+        for index in positions.indices where positions[index].state == .unconfirmed {
+            positions[index].state = .moved
+        }
+    }
+
     /// Names the jobs that a share group has finished after its start offsets.
     ///
     /// - Parameter counts: Their number in each partition; `nil` if the source states no lag.

@@ -41,6 +41,8 @@ package struct InventoryPosition: Sendable, Equatable {
     package var state: State
     /// Whether the partition is promoted or diverged, so that no import changes the offset here.
     var isBeyondImports = false
+    /// Whether an operator has confirmed the move, and the source's offset has not changed since.
+    private(set) var isConfirmed = false
     /// When the offset here was stored; `nil` if the group has none, or it is unknown.
     private(set) var commitTime: Timestamp?
     /// In the state `cutOff`, the offsets that the group has yet to consume, and that the copy lacks.
@@ -60,6 +62,9 @@ package struct InventoryPosition: Sendable, Equatable {
         case .stored(let stored):
             offset = stored.offset.rawValue
             commitTime = stored.commitTime
+            if let origin = stored.origin, origin.isConfirmed {
+                isConfirmed = source == nil || source == origin.offset.rawValue
+            }
             state = Self.state(of: stored, source: source, pending: pending)
             // An operator can decide only a position that the mirror imports.
             if state == .unconfirmed, !isImported { state = .moved }
@@ -97,9 +102,8 @@ package struct InventoryPosition: Sendable, Equatable {
 
     /// The harm to a consumer that stops at the source and continues from the offset here.
     var harm: String {
-        guard let offset, let sourceOffset else {
-            return "start where their offset reset policy says"
-        }
+        guard let offset else { return "start where their offset reset policy says" }
+        guard let sourceOffset else { return "skip the records before offset \(offset)" }
         let verb = offset > sourceOffset ? "skip" : "repeat"
         let count = max(offset, sourceOffset) - max(0, min(offset, sourceOffset))
         return "\(verb) \(count) \(count == 1 ? "record" : "records")"

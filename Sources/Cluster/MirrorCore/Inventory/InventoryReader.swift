@@ -289,6 +289,7 @@ final class InventoryReader {
         }
         entry.activity = entry.activity ?? expectedCommit(of: entry)
         entry.positions.sort { $0.key < $1.key }
+        entry.extendConfirmation()
         entry.noteFinished(finishedCounts)
         if entry.kind == .streams {
             entry.remarks.append(

@@ -68,7 +68,22 @@ struct MirrorInventoryTests {
         let fault = try #require(inventory(stopped).refusal)
         #expect(fault.message.hasSuffix("from a trial run, its consumers would skip 700 records"))
         #expect(fault.hint?.contains("--group 'g0' --keep") == true)
-        #expect(position(source: nil, here: 800, hasMembers: false).state == .unconfirmed)
+        let unknownThere = inventory(position(source: nil, here: 800, hasMembers: false))
+        #expect(unknownThere.refusal?.message.hasSuffix("the records before offset 800") == true)
+    }
+
+    @Test(
+        "a confirmation covers the group's other partitions until the source's offset changes",
+        arguments: [(Int64(100), InventoryPosition.State.moved), (800, .unconfirmed)])
+    func laterPartitions(source: Int64, expected: InventoryPosition.State) {
+        let confirmed = MirrorOrigin(Offset(100), isConfirmed: true)
+        var group = InventoryGroup(id: "g", kind: .consumer, isSelected: true, mirror: "old")
+        group.positions = [
+            position(source: source, here: 800, origin: confirmed, hasMembers: false),
+            position(source: 100, here: 300, origin: origin, hasMembers: false),
+        ]
+        group.extendConfirmation()
+        #expect(group.state == expected)
     }
 
     @Test("a stopped group has moved if an operator says so, or if it can skip nothing")
