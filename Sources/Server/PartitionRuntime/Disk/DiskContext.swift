@@ -73,7 +73,9 @@ package final class DiskContext: Sendable {
         syncers = JobPool(threadCount: Self.syncerCount * (settings.shardCount + 1) / 2) {
             [threads] in threads.addCurrent(as: .pooled("sync"))
         }
-        urgentSyncers = JobPool(threadCount: 2) { [threads] in
+        // Each shard can hold a thread while it waits for the shared journal, so the metadata log
+        // needs one more.
+        urgentSyncers = JobPool(threadCount: settings.shardCount + 1) { [threads] in
             threads.addCurrent(as: .pooled("sync"))
         }
         openers = JobPool(threadCount: syncers.threadCount) { [threads] in
