@@ -92,7 +92,14 @@ extension ReplicaNode {
         if replica.vouchedPin > .zero {
             replica.vouchedPin = .zero
             ask(record(of: replica))
-        } else if asked.isEmpty, commons.journal.with({ $0.syncedCount >= $0.count }) {
+        } else if asked.isEmpty {
+            // Wait for no later records: on a slow disk, other replicas add some during each sync.
+            // A rewrite of the journal lowers the count, and includes all earlier records.
+            let (count, syncedCount) = commons.journal.with { ($0.count, $0.syncedCount) }
+            let wanted = min(replica.unpinRecordCount ?? count, count)
+            replica.unpinRecordCount = wanted
+            guard syncedCount >= wanted else { return }
+            replica.unpinRecordCount = nil
             replica.raft.unpin()
         }
     }

@@ -92,6 +92,9 @@ public final class Replica {
     var vouched: DurableExtent
     /// The last of the entries after ``vouched`` that the journal records.
     var vouchedPin: LogIndex
+    /// The number of the journal's records that must be synced before a leader may replace the
+    /// pinned entries; `nil` unless a leader waits for that.
+    var unpinRecordCount: UInt64?
     /// The part of the log that may lack tombstones, as the journal records it.
     var vouchedPurge: PurgeExtent
     /// Whether the log was opened in place of one with entries that it may lack.

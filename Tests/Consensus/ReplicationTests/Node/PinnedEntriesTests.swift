@@ -92,8 +92,10 @@ struct PinnedEntriesTests {
         }
     }
 
-    @Test("are replaced by a later leader only after they have left the journal")
-    func replacing() throws {
+    /// Pins entries that only the leader has, and lets the others elect a successor.
+    ///
+    /// - Returns: The last pinned entry.
+    private func deposeWithPinnedEntries() throws -> LogIndex {
         harness.cut = [harness.ids[leader].node]
         for text in ["a", "b", "c"] { harness.append(text, at: leader) }
         harness.settle()
@@ -102,9 +104,29 @@ struct PinnedEntriesTests {
         #expect(pin(at: leader) == last)
         harness.run(ticks: 100)
         try #require(harness.leader != nil && harness.leader != leader)
-
-        // The journal's sync never ends.
         harness.cut = []
+        return last
+    }
+
+    @Test("are replaced although other groups write to the journal during each of its syncs")
+    func busyJournal() throws {
+        let last = try deposeWithPinnedEntries()
+        for partition in UInt32(0)..<80 {
+            let group = RaftGroupID(high: 3, low: 4, partition: partition)
+            let record = HardStateRecord(group: group, incarnation: 7, state: HardState())
+            harness.turn(leader) { $0.ask(record) }
+            // The sync that ends has begun before this record was written.
+            if partition > 0 { harness.sync(leader) }
+            for number in 0..<3 { harness.tick(number) }
+            harness.settle(syncing: [follower, third])
+        }
+        #expect(try #require(harness.replica(leader)).log.lastIndex < last)
+    }
+
+    @Test("are replaced by a later leader only after they have left the journal")
+    func replacing() throws {
+        let last = try deposeWithPinnedEntries()
+        // The journal's sync never ends.
         for _ in 0..<40 {
             for number in 0..<3 { harness.tick(number) }
             harness.settle(syncing: [follower, third])
