@@ -91,6 +91,7 @@ extension ReplicaNode {
     func releasePin(of replica: Replica) {
         if replica.vouchedPin > .zero {
             replica.vouchedPin = .zero
+            replica.unpinRecordCount = nil
             ask(record(of: replica))
         } else if asked.isEmpty {
             // Wait for no later records: on a slow disk, other replicas add some during each sync.
