@@ -14,9 +14,10 @@ struct Base64CheckTests {
     }
 
     @Test(
-        "is refused unless it is canonical",
+        "is refused unless an encoder could have written it",
         arguments: [
-            "hello world", "order-4", "aGk", "aGk= ", "aG k=", "aGl=", "-_-_", "aGk=aGk=", "é",
+            "hello world", "hello", "order-7", "aGk= ", "aG k=", "aGl=", "aA=", "+_8=", "aGk=aGk=",
+            "é",
         ])
     func invalid(text: String) {
         let fault = #expect(throws: Fault.self) {
@@ -36,6 +37,14 @@ struct Base64CheckTests {
     func fields(body: String, path: String) {
         let fault = #expect(throws: Fault.self) { try parse(body) }
         #expect(fault?.message.hasPrefix(path + " is not base64") == true)
+    }
+
+    @Test(
+        "may be URL-safe and lack its padding, as in all JSON of protobuf",
+        arguments: ["+/8=", "+/8", "-_8=", "-_8"])
+    func spellings(text: String) throws {
+        let request = try parse(#"{"records":[{"value":"\#(text)"}]}"#)
+        #expect(request.records[0].value == Data([0xfb, 0xff]))
     }
 
     @Test("may be empty or null, and other texts are not checked")

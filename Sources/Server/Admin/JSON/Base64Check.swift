@@ -4,9 +4,9 @@ internal import Bytes
 internal import Faults
 internal import SwiftProtobuf
 
-/// Checks that the fields of bytes in a message's JSON are base64 as in RFC 4648, section 4.
+/// Checks that the fields of bytes in a message's JSON are the output of a base64 encoder.
 ///
-/// Protobuf's parser skips spaces and needs no padding, so it decodes plain text to wrong bytes.
+/// Protobuf's parser skips spaces and ignores surplus bits, so it decodes plain text to wrong bytes.
 struct Base64Check {
     /// The path and the text of the first invalid field.
     private var invalid: (path: String, text: String)?
@@ -28,6 +28,15 @@ struct Base64Check {
                 "Encode it as base64, or send text and JSON to /api/v1/topics/TOPIC/records."
         }
         throw fault
+    }
+
+    /// Protobuf's JSON allows both alphabets of RFC 4648, each with and without padding.
+    private static func isBase64(_ text: String) -> Bool {
+        var letters = Array(text.utf8)[...]
+        if letters.count.isMultiple(of: 4) {
+            for _ in 0..<2 where letters.last == UInt8(ascii: "=") { letters.removeLast() }
+        }
+        return [false, true].contains { Base64.decode(unpadded: letters, isURLSafe: $0) != nil }
     }
 
     /// The type of a value, or of the elements of an array.
@@ -60,7 +69,7 @@ struct Base64Check {
         let first = parser.next
         guard first == UInt8(ascii: "{") || first == UInt8(ascii: "[") else {
             let text = try parser.value(depth: depth).asString
-            if case .bytes = expected, let text, invalid == nil, Base64.decode(text) == nil {
+            if case .bytes = expected, let text, invalid == nil, !Self.isBase64(text) {
                 invalid = (path, text)
             }
             return
