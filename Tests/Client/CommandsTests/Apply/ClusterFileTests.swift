@@ -40,6 +40,14 @@ struct ClusterFileTests {
         #expect(file.schemaDefaults?.values == ["level": "FULL_TRANSITIVE"])
     }
 
+    @Test("a key of Kafka leads to its equivalent")
+    func foreignKey() {
+        let fault = #expect(throws: Fault.self) {
+            try ClusterFile(text: "topics: {a: {replication.factor: 3}}")
+        }
+        #expect(fault?.hint == "Use replicas.")
+    }
+
     @Test("a topic's own key replaces a merged one")
     func merges() throws {
         let file = try ClusterFile(
@@ -124,6 +132,11 @@ struct ClusterFileTests {
             ("acl:\n  rules:\n  - allow: *", "3: invalid YAML"),
             ("quotas:\n- user: a\n  write: 0", "3: producer_byte_rate must be"),
             ("quotas:\n- user: a", "2: a quota needs write"),
+            (
+                "topics: {}\nignore_topics:\n- a\n- '*-changelog'",
+                "4: \"*-changelog\" in ignore_topics"
+            ),
+            ("topics: {}\nignore_topics: a-*, b-*", "2: \"a-*, b-*\" in ignore_topics"),
             ("# nothing", " the file describes nothing"),
         ])
     func errors(text: String, beginning: String) {

@@ -56,6 +56,27 @@ struct ClusterPlanTests {
         #expect(try !cluster.export().contains("retention.ms"))
     }
 
+    @Test("a regular expression among the ignored topics does not let its topics be pruned")
+    func regularExpression() throws {
+        var cluster = try ModelCluster("topics: {app-1: {}}")
+        let file = "topics: {}\nignore_topics: app.*"
+        #expect(
+            cluster.refusal(file, prunes: true)
+                == "cluster.yaml:2: app.* matches no topic, so --prune would delete app-1")
+        try cluster.apply("topics: {app.log: {}}")
+        #expect(try cluster.lines(file, prunes: true) == ["delete topic app-1"])
+    }
+
+    @Test("the dead-letter topic of a group in the file is not pruned")
+    func deadLetterTopic() throws {
+        let group = "groups: {g: {errors.deadletterqueue.topic.name: dlq.g}}\n"
+        let cluster = try ModelCluster(
+            group + "topics: {dlq.g: {errors.deadletterqueue.group.enable: true}}")
+        #expect(
+            cluster.refusal(group + "topics: {}", prunes: true)
+                == "cluster.yaml:1: --prune would delete dlq.g, the dead-letter topic of g")
+    }
+
     // MARK: Topics and groups
 
     @Test("a setting is reset on request, and partitions only grow")

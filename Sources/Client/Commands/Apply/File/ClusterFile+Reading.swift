@@ -38,11 +38,26 @@ extension ClusterFile {
                 }
             case .acl: access = try Access(node)
             case .quotas: quotas = try node.items.map(Self.quotas).flatMap { $0 }
-            case nil: ignoredTopics = try node.texts(of: key).map(AclText.pattern)
+            case nil: ignoredTopics = try node.items.map(Self.ignoredTopics)
             }
         }
         guard sections.isEmpty else { return }
         throw root.fault("the file describes nothing", hint: "cordwood export prints an example.")
+    }
+
+    /// Reads an item of `ignore_topics`, and refuses a pattern that could protect no topic.
+    private static func ignoredTopics(
+        _ node: SettingsTree
+    ) throws(Fault) -> (pattern: AccessRule.Pattern, source: String) {
+        let text = try node.text(of: ignoredTopicsKey)
+        let pattern = AclText.pattern(text)
+        // The fault below replaces that of the name.
+        guard pattern.isAll || (try? TopicName.check(pattern.name)) != nil else {
+            throw node.fault(
+                "\(TopicName.quoted(text)) in \(ignoredTopicsKey) cannot match a topic",
+                hint: "List names, and prefixes that end with *, as in [orders, 'wordcount-*'].")
+        }
+        return (pattern, node.source)
     }
 
     private static func quotas(_ node: SettingsTree) throws(Fault) -> [Quota] {

@@ -87,7 +87,7 @@ struct ClusterFile: Sendable {
     var topicDefaults: Settings?
     var topics: [Topic]?
     /// The topics that stay, with their subjects, although the file does not list them.
-    var ignoredTopics: [AccessRule.Pattern] = []
+    var ignoredTopics: [(pattern: AccessRule.Pattern, source: String)] = []
     var groups: [Group]?
     var schemaDefaults: Settings?
     var subjects: [Subject]?
@@ -110,7 +110,7 @@ struct ClusterFile: Sendable {
             })
     }
 
-    func ignores(topic: String) -> Bool { ignoredTopics.contains { $0.fits(topic) } }
+    func ignores(topic: String) -> Bool { ignoredTopics.contains { $0.pattern.fits(topic) } }
 
     func ignores(subject: String) -> Bool {
         ["", "-key", "-value"].contains { suffix in

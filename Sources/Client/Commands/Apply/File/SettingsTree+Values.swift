@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
 internal import Conventions
 internal import Faults
 
@@ -36,7 +37,10 @@ extension SettingsTree {
     /// Throws unless the key of this value is one of some names.
     func requireKey(_ key: String, among names: [String]) throws(Fault) {
         guard !names.contains(key) else { return }
-        var fault = Fault.unknownKey(key, in: source, among: names, hint: nil)
+        let equivalent = names.first { $0 == ForeignTopicSettings.equivalent(of: key) }
+        var fault = Fault.unknownKey(
+            key, in: source, among: names,
+            hint: equivalent.map { ForeignTopicSettings.hint(from: key, to: $0) })
         fault.hint = fault.hint ?? "Valid keys: \(names.joined(separator: ", "))."
         throw fault
     }

@@ -62,16 +62,46 @@ extension ClusterPlan {
     }
 
     /// Plans the deletion of the topics that the file does not list.
-    mutating func planTopicDeletions(of file: ClusterFile, in cluster: ClusterSnapshot) {
+    mutating func planTopicDeletions(of file: ClusterFile, in cluster: ClusterSnapshot)
+        throws(Fault)
+    {
         guard let topics = file.topics else { return }
         let listed = Set(topics.map(\.name) + [Self.bookTopic])
         for (name, topic) in cluster.topics.sorted(by: { $0.key < $1.key })
         where !listed.contains(name) && topic.mirror == nil && !file.ignores(topic: name) {
             if prunes {
+                try Self.checkIsUnwanted(name, in: file, cluster)
                 add(.deleteTopic(name, id: topic.id))
             } else {
                 unlisted.append("topic \(name)")
             }
+        }
+    }
+
+    /// Throws if the file shows that its author expects an unlisted topic to stay.
+    private static func checkIsUnwanted(
+        _ topic: String, in file: ClusterFile, _ cluster: ClusterSnapshot
+    ) throws(Fault) {
+        for group in file.groups ?? []
+        where group.settings.values[GroupConfigKey.deadLetterTopic.rawValue] == topic {
+            throw Fault(
+                .invalidValue,
+                "--prune would delete \(topic), the dead-letter topic of \(group.name)",
+                hint: "List it under topics, or remove the group's setting."
+            ).located(at: group.settings.source)
+        }
+        // In --pattern, `app.*` is a regular expression; here it is the prefix `app.`.
+        for (pattern, source) in file.ignoredTopics
+        where pattern.isPrefix && pattern.name.hasSuffix(".") {
+            let stem = pattern.name.dropLast()
+            guard topic.hasPrefix(stem), !cluster.topics.keys.contains(where: pattern.fits) else {
+                continue
+            }
+            throw Fault(
+                .invalidValue,
+                "\(pattern.name)* matches no topic, so --prune would delete \(topic)",
+                hint: "The dot is part of the prefix: write '\(stem)*' to keep the topic."
+            ).located(at: source)
         }
     }
 

@@ -32,7 +32,7 @@ struct ClusterPlan: Sendable {
         if let groups = file.groups { try plan(groups, in: cluster) }
         try planSchemas(of: file, in: cluster.registry)
         if let quotas = file.quotas { try plan(quotas, among: cluster.quotas) }
-        planTopicDeletions(of: file, in: cluster)
+        try planTopicDeletions(of: file, in: cluster)
         if let access = file.access { try plan(access, in: cluster) }
     }
 
