@@ -189,9 +189,10 @@ def test_subjects_and_users_are_deleted_by_patterns(server, tmp_path):
     for name in ("old-a", "old-b", "new"):
         server.command("schema", "add", name, tmp_path / "text.avsc")
         server.command("user", "add", name, "--password-file", tmp_path / "password")
+    assert attempt(server, "schema", "delete", "new", "old-a:9", "--yes")[0] == NOT_FOUND
     for kind, verb in (("schema", "delete"), ("user", "remove")):
         assert attempt(server, kind, verb, "new", "old-a")[0] == USAGE
-        assert attempt(server, kind, verb, "new", "missing", "--yes")[0] != 0
+        assert attempt(server, kind, verb, "new", "missing", "--yes")[0] == NOT_FOUND
         server.command(kind, verb, "--pattern", "old-.*", "--yes")
         left = server.command(kind, "list")
         assert "new" in left and "old-" not in left
@@ -244,12 +245,20 @@ def test_a_redrive_uses_copies_of_expired_records_and_names_what_it_skips(server
     # More letters than one step takes.
     post(server, "topics/dlq.work/records", [
         letter(0), letter(1, "copy"), letter(2, group="others"), letter(0, "x", topic="gone"),
-        *map(letter, range(300, 1500))])
+        letter(0, "x", topic="__cordwood_audit"), *map(letter, range(300, 1500))])
     words = ("group", "redrive", "crew", "--dead-letter-topic", "dlq.work", "--yes")
     status, output = attempt(server, *words)
     assert status == FAILED
     assert "skipped dlq.work-0 offset 0: its record is gone" in output
     assert "skipped dlq.work-0 offset 3: gone-0 does not exist" in output
+    assert "skipped dlq.work-0 offset 4: __cordwood_audit is an internal topic" in output
     assert attempt(server, *words) == (0, "no dead letters to send\n")
     assert server.command("consume", "work", "--from", 1500).split() == [
         "copy", *map(str, range(300, 1500))]
+
+    # A refused record is named, and waits for the next run.
+    server.command("topic", "create", "small", "--set", "max.message.bytes=2000")
+    post(server, "topics/dlq.work/records", letter(0, "x" * 3000, topic="small"))
+    for _ in range(2):
+        status, output = attempt(server, *words)
+        assert status == FAILED and "1 dead letter for small from dlq.work-0 offset 1205" in output

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import ClusterCore
 internal import CordwoodClient
 internal import Faults
 internal import LogAPI
@@ -88,7 +89,12 @@ struct Redrive {
                 let step = try await read(next..<span.offsets.upperBound, span.partition, remaining)
                 let byTopic = Dictionary(grouping: step.entries, by: \.letter.topic)
                 for (target, entries) in byTopic.sorted(by: { $0.key < $1.key }) {
-                    try await handle(entries, of: target, isSending: isSending, &tally)
+                    do {
+                        try await handle(entries, of: target, isSending: isSending, &tally)
+                    } catch var error as CordwoodError {
+                        error.message = "\(Self.text(of: entries)): \(error.message)"
+                        throw error
+                    }
                 }
                 remaining -= step.entries.count
                 next = step.end
@@ -98,6 +104,13 @@ struct Redrive {
                 }
             }
         }
+    }
+
+    /// Names the dead letters of one topic and one step, for an error.
+    private static func text(of entries: [Entry]) -> String {
+        guard let first = entries.first else { preconditionFailure("a topic has no dead letters") }
+        let letters = HumanText.noun(entries.count, "dead letter")
+        return "\(letters) for \(Listing.printable(first.letter.topic)) from \(first.place)"
     }
 
     private func store(_ position: Offset, in partition: Int, dryRun: Bool) async throws {
@@ -138,6 +151,12 @@ struct Redrive {
     private func handle(
         _ entries: [Entry], of target: String, isSending: Bool, _ tally: inout RedriveTally
     ) async throws {
+        guard !TopicName.isInternal(target) else {
+            for entry in entries {
+                tally.addSkipped(entry.place, of: target, reason: "\(target) is an internal topic")
+            }
+            return
+        }
         let byPartition = Dictionary(grouping: entries, by: \.letter.partition)
         let partitions = try await findBounds(of: Array(byPartition.keys), in: target)
         let existing = Set(partitions.map(\.partition))

@@ -42,6 +42,7 @@ struct SchemaDeleteCommand: Verb {
         try await connection.withClient(in: session) { client in
             var items = subjects.map { item($0.subject, version: $0.version, client) }
             if !options.isSingle(names) || options.dryRun {
+                for subject in subjects { try await checkExists(subject, client) }
                 items += try await matches(client).map { item($0, version: 0, client) }
             }
             let command = ["schema", "delete"] + names + ["--permanent"]
@@ -54,16 +55,22 @@ struct SchemaDeleteCommand: Verb {
         }
     }
 
-    /// Returns the further subjects that the patterns select; throws if a named subject is unknown.
-    private func matches(_ client: CordwoodClient) async throws -> [String] {
-        let listed = try await client.allSubjects(includingDeleted: permanent).map(\.name)
-        let named = subjects.map(\.subject)
-        if let unknown = named.first(where: { !listed.contains($0) }) {
-            throw Fault(
-                .invalidArgument, "subject \(unknown) does not exist",
-                hint: NamePattern.hint(forName: unknown) ?? "cordwood schema list")
+    /// Throws, with the code of the server's refusal, if a named subject or version is unknown.
+    private func checkExists(_ named: SubjectVersion, _ client: CordwoodClient) async throws {
+        let exists = try await client.describeSubject(named.subject).versions.contains {
+            (permanent || !$0.deleted) && (named.version <= 0 || $0.version == named.version)
         }
-        return try await options.select([], noun: noun, missing: .invalidArgument) {
+        guard !exists else { return }
+        throw Fault(
+            .topicNotFound, "subject \(named.text) does not exist",
+            hint: NamePattern.hint(forName: named.subject) ?? "cordwood schema list")
+    }
+
+    /// Returns the further subjects that the patterns select.
+    private func matches(_ client: CordwoodClient) async throws -> [String] {
+        let named = subjects.map(\.subject)
+        return try await options.select([], noun: noun, missing: .topicNotFound) {
+            let listed = try await client.allSubjects(includingDeleted: permanent).map(\.name)
             let live = permanent ? try await client.allSubjects(includingDeleted: false) : []
             let excluded = Set(live.map(\.name))
             return listed.filter { !excluded.contains($0) }
