@@ -95,9 +95,16 @@ public struct ClusterState: Sendable, Equatable {
 
 extension ClusterState {
     /// An answer that a repeated request gets again.
+    ///
+    /// The hint of a refusal is not replicated: a server has it if it has applied the event, and
+    /// a snapshot lacks it. Answers that differ only in their hints are therefore equal.
     struct Answer: Sendable, Equatable {
         var request: ClusterEvent.RequestID
         var outcome: ClusterOutcome
+
+        static func == (left: Self, right: Self) -> Bool {
+            left.request == right.request && left.outcome.withoutHint == right.outcome.withoutHint
+        }
     }
 
     /// The number of requests whose answers are kept.
@@ -126,8 +133,7 @@ extension ClusterState {
             outcome = try decide(event)
             dropObsoleteCopies()
         } catch {
-            // An outcome's bytes have no hint, and a server that reads them knows the same answer.
-            outcome = .refused(Fault(error.code, error.message))
+            outcome = .refused(error)
         }
         if let request {
             if answers.count == Self.answersMax { answers.removeFirst() }

@@ -26,6 +26,12 @@ public enum ClusterOutcome: Sendable, Equatable {
         if case .refused = self { true } else { false }
     }
 
+    /// The outcome as its bytes hold it: a refusal has only its code and message.
+    var withoutHint: ClusterOutcome {
+        guard case .refused(let fault) = self else { return self }
+        return .refused(Fault(fault.code, fault.message))
+    }
+
     /// The outcome's bytes.
     public var encoded: [UInt8] {
         var bytes: [UInt8] = []

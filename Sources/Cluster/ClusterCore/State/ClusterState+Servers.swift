@@ -90,7 +90,9 @@ extension ClusterState {
             return .server(servers[index].number)
         }
         guard servers.count < Self.serversMax, lastServer < Self.serverNumberMax else {
-            throw Fault(.overloaded, "a cluster can have at most \(Self.serversMax) servers")
+            throw Fault(
+                .overloaded, "a cluster can have at most \(Self.serversMax) servers",
+                hint: "Remove a server with `cordwood cluster remove` first.")
         }
         let number = lastServer + 1
         if let holder {

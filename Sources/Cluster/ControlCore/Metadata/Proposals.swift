@@ -315,11 +315,13 @@ package final class Proposals {
         // gets the original outcome.
         context.wait(atMost: Self.timeout) {
             response != nil || self.context.view.controller != controller
-        } then: { [metadata] _ in
+        } then: { [context, metadata] _ in
             switch response ?? .failure(Self.noController) {
             case .success(let committed):
                 metadata.awaitApplied(committed.end, within: Self.timeout) {
-                    completion($0.map { committed.outcome })
+                    // Only the outcome that this server has computed has the hint of a refusal.
+                    let outcome = context.state.outcome(of: change.request) ?? committed.outcome
+                    completion($0.map { outcome })
                 }
             case .failure(let fault): completion(.failure(fault))
             }

@@ -118,7 +118,7 @@ struct ClusterReplayTests {
             let event = source.event(in: plain)
             let request = source.request()
             let outcome = plain.apply(event, request: request)
-            #expect(try log.write(event, request)?.outcome == outcome)
+            #expect(try log.write(event, request)?.outcome.encoded == outcome.encoded)
         }
         /// A state without its revision, which counts snapshots as well.
         func content(_ state: ClusterState) -> ArraySlice<UInt8> {

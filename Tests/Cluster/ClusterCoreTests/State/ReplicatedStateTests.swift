@@ -29,6 +29,18 @@ struct ReplicatedStateTests {
         #expect(state.apply(take, request: request(3)) == .producerIDs(10..<20))
     }
 
+    @Test("keeps the hint of a refusal, and still equals its snapshot")
+    func hints() throws {
+        var state = cluster(of: 1)
+        let outcome = state.apply(ClusterEvent(mirror: .remove("absent")), request: request(1))
+        let fault = Fault(
+            .invalidArgument, #"mirror "absent" does not exist"#,
+            hint: "cordwood mirror status lists the mirrors.")
+        #expect(outcome == .refused(fault))
+        #expect(state.outcome(of: request(1)) == outcome)
+        #expect(ClusterEvent(ClusterEvent.state(state).encoded) == .state(state))
+    }
+
     @Test("remembers a bounded number of answers, the latest")
     func memory() {
         var state = cluster(of: 1)
