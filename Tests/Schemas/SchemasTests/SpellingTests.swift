@@ -73,6 +73,7 @@ struct SpellingTests {
             ("timestamp-millis", "2026-01-31T10:00:00.0001Z"),
             ("timestamp-millis", "2026-01-31 10:00 CET"), ("timestamp-nanos", "2300-01-01"),
             ("local-timestamp-millis", "2026-01-31T10:00:00+01:00"),
+            ("timestamp-millis", "1799098300"), ("timestamp-micros", "1799098300000"),
         ])
     func inexactTimes(type: String, text: String) throws {
         #expect(try Self.copy("\"\(text)\"", Self.avro(type)) == nil)
@@ -110,6 +111,11 @@ struct SpellingTests {
             (#"["boolean","int"]"#, #""1""#, "1"), (#""boolean""#, #""TRUE""#, "true"),
             (#"["null","boolean"]"#, #""f""#, "false"), (#"["null","int"]"#, #""NA""#, "null"),
             (#"["null","string"]"#, #""NA""#, #""NA""#),
+            (#"{"type":"long","logicalType":"timestamp-millis"}"#, "1799098300", "1799098300"),
+            (
+                #"{"type":"long","logicalType":"timestamp-millis"}"#, #""1799098300000""#,
+                "1799098300000"
+            ),
             (#"{"type":"int","logicalType":"date"}"#, #""1970-01-02 00:00:00""#, "1"),
             (
                 #"{"type":"bytes","logicalType":"decimal","precision":6,"scale":5}"#, #""1e-05""#,

@@ -85,6 +85,7 @@ struct AvroEncoder {
             value.numberText.flatMap { Int64($0) } ?? value.integerText.flatMap { Int64($0) }
         guard let time = node.time, let text = value.asString else { return number }
         guard let number else { return time.count(of: text).flatMap { Int64(exactly: $0) } }
+        if time.mayCountCoarserUnit(number) { return nil }
         // The cells 20260131 and 46053 are dates that do not count days from 1970.
         let isOtherDate = time.text(of: Int128(number)) == nil || spreadsheetDates.contains(number)
         return time.kind == .date && isOtherDate ? nil : number

@@ -34,6 +34,8 @@ struct TimeType: Sendable {
     static let second: Int128 = 1_000_000_000
     /// The years 1 to 9999, in nanoseconds from 1970.
     private static let years = -62_135_596_800 * second..<253_402_300_800 * second
+    /// The years 2001 to 2099, in nanoseconds from 1970.
+    private static let thisCentury = 978_307_200 * second..<4_102_444_800 * second
 
     var kind: Kind
     var unit: Unit
@@ -91,6 +93,16 @@ struct TimeType: Sendable {
             if kind == .instant { time -= offset }
         }
         return time.isMultiple(of: unit.rawValue) ? time / unit.rawValue : nil
+    }
+
+    /// Whether a count is a time of the years 2001 to 2099 in a coarser unit, such as seconds.
+    ///
+    /// In the type's own unit, such a count is a time in the first weeks of 1970.
+    func mayCountCoarserUnit(_ count: Int64) -> Bool {
+        guard kind == .instant || kind == .localTime else { return false }
+        return [Self.second, Unit.milliseconds.rawValue, Unit.microseconds.rawValue].contains {
+            $0 > unit.rawValue && Self.thisCentury.contains(Int128(count) * $0)
+        }
     }
 
     private static func takeDateAndTime(_ rest: inout Substring) -> Int128? {
