@@ -36,6 +36,10 @@ struct HeaderSearch {
         // The reader reports the quotes.
         if rows[index].isMalformed { return rows[index].line }
         if let rival = rival(of: index, isConfirmed: confirmed != nil) {
+            // The reader reports a repeated header, which --header-line would store as a record.
+            if !isSingleColumn, rows[rival].cells == rows[index].cells {
+                return rows[min(rival, index)].line
+            }
             let lines = [rival, index].sorted().map { "line \(rows[$0].line) (\(excerpt($0)))" }
             throw BadInput(
                 "the header may be \(lines[0]) or \(lines[1])",

@@ -21,6 +21,8 @@ struct ExportedRecord {
         "partition", "timestamp", "timestamp_ms", "ts", "key", "key_base64", "value",
         "value_base64", "payload", "headers",
     ])
+    private static let plainObjectHint =
+        "To store each object as a value, omit -i for a file of lines, or add --key-field."
 
     private let text: [UInt8]
     private let members: JSONMembers
@@ -60,7 +62,8 @@ struct ExportedRecord {
             parts.partition = Int(partition)
         }
         parts.timestamp = try takeTimestamp(&members)
-        try members.requireOnly(Self.ignored)
+        try members.requireOnly(
+            Self.ignored, hint: writer == .cordwood ? Self.plainObjectHint : nil)
         return parts
     }
 
@@ -68,11 +71,7 @@ struct ExportedRecord {
     private func checkContent(_ members: JSONMembers) throws(BadInput) {
         switch writer {
         case .cordwood where !members.has("value") && !members.has("value_base64"):
-            throw BadInput(
-                "it has no member \"value\"",
-                hint:
-                    "To store each object as a value, omit -i for a file of lines, or add --key-field."
-            )
+            throw BadInput("it has no member \"value\"", hint: Self.plainObjectHint)
         case .kcat where members.has("payload_error") || members.has("key_error"):
             throw BadInput("kcat could not decode it", hint: "Export it without kcat's -s.")
         case .rpk where members.has("value_size"):

@@ -24,9 +24,9 @@ struct JSONMembers {
         values.keys.filter { !names.contains($0) }.min()
     }
 
-    func requireOnly(_ ignored: Set<String>) throws(BadInput) {
+    func requireOnly(_ ignored: Set<String>, hint: String? = nil) throws(BadInput) {
         guard let name = name(outside: ignored) else { return }
-        throw BadInput("unknown member \(BadInput.quoted(name.utf8))")
+        throw BadInput("unknown member \(BadInput.quoted(name.utf8))", hint: hint)
     }
 
     mutating func take(_ name: String) -> [UInt8]? { values.removeValue(forKey: name)?.bytes }

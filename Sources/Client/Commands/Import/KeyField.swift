@@ -6,6 +6,11 @@ struct KeyField: Sendable {
 
     /// The text of the field in a value; `nil` if the field is null.
     func key(of value: [UInt8]) throws(BadInput) -> [UInt8]? {
+        guard value.first(where: { $0 > 0x20 }) == UInt8(ascii: "{") else {
+            throw BadInput(
+                "its value is not a JSON object",
+                hint: "--key-field takes the key from a field of the value.")
+        }
         guard let field = try Self.find(path[...], in: value) else {
             let names = try JSONScanner.members(of: value).map { ColumnNames.text($0.name) }
             throw BadInput(

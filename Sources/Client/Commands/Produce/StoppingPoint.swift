@@ -33,13 +33,18 @@ struct StoppingPoint: Equatable {
         }
         return parts.joined(separator: " ")
     }
+
+    /// The text after a hint, on a line of its own if the hint ends in a command.
+    func text(after hint: String) -> String {
+        [hint, text].filter { !$0.isEmpty }.joined(separator: hint.hasSuffix(".") ? " " : "\n")
+    }
 }
 
 extension Fault {
     /// Adds the position in the input to the hint.
     func stopping(at point: StoppingPoint) -> Fault {
         var fault = self
-        fault.hint = advice.map { "\($0) \(point.text)" } ?? point.text
+        fault.hint = point.text(after: advice ?? "")
         return fault
     }
 }
@@ -52,7 +57,7 @@ extension CordwoodError {
         var error = self
         let outcome = point.mayBeStored ? "may not have been stored" : "was not stored"
         error.message = "record \(point.before + 1) of \(input) \(outcome): \(message)"
-        error.hint = [hint, point.text].filter { !$0.isEmpty }.joined(separator: " ")
+        error.hint = point.text(after: hint)
         return error
     }
 }

@@ -51,7 +51,10 @@ package struct ErrorReport: Equatable {
         var text =
             "\(style.red("error:")) \(Listing.printable(lines: message))  \(style.dim("[\(code)]"))\n"
         if let why { text += "  \(style.dim("why:")) \(why)\n" }
-        if let remedy { text += "  \(style.dim("try:")) \(Listing.printable(lines: remedy))\n" }
+        if let remedy {
+            let lines = Listing.printable(lines: remedy).split(separator: "\n")
+            text += "  \(style.dim("try:")) \(lines.joined(separator: "\n       "))\n"
+        }
         return text
     }
 }

@@ -42,7 +42,7 @@ enum ForeignOptions {
             "omit it, since consume stops at the end unless it has --follow"),
         Row(["--partitions"], in: ["consume"], "use --partition"),
         Row(
-            ["--property", "--reader-property", "-K"], in: ["produce"],
+            ["--property", "--reader-property", "--key-separator", "-K"], in: ["produce"],
             "use --format '%k:%v\\n' for lines with keys"),
         Row(["--compression-codec", "-z"], in: ["produce"], "use --compression"),
         Row(["--allow-auto-topic-creation"], in: ["produce"], "use --create"),

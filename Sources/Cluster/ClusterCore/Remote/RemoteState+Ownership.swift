@@ -31,7 +31,9 @@ extension RemoteState {
         case .release(let cluster, let hold, let deletesFolder):
             let others = ownership.releases.filter { $0.cluster != cluster }
             guard others.count < Ownership.releasesMax else {
-                throw Fault(.overloaded, "\(others.count) releases of clusters are pending")
+                throw Fault(
+                    .overloaded, "\(others.count) releases of clusters are pending",
+                    hint: "Wait until one of them has taken effect.")
             }
             let release = Ownership.Release(
                 cluster: cluster, dueNumber: number(after: hold), deletesFolder: deletesFolder)

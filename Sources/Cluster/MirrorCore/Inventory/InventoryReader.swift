@@ -373,7 +373,9 @@ final class InventoryReader {
         case .success(let items):
             inventory.items += items.prefix(Self.itemsMax)
             guard items.count > Self.itemsMax else { return }
-            let fault = Fault(.overloaded, "only the first \(Self.itemsMax) are compared")
+            let fault = Fault(
+                .overloaded, "only the first \(Self.itemsMax) are compared",
+                hint: "Compare the others yourself.")
             inventory.items.append(.unknown(kind, because: fault))
         // A source without an authorizer has no rules.
         case .failure(let fault) where fault == Fault(source: .securityDisabled, about: ""): break

@@ -71,7 +71,9 @@ struct SourceTopicListing {
         }
         if let known = state.topic(sourceTopic.name) {
             guard known.mirror?.source == mirror.name else {
-                return Fault(.topicExists, "a topic with this name exists here")
+                return Fault(
+                    .topicExists, "a topic with this name exists here",
+                    hint: "Exclude the topic from the mirror, or delete the local topic.")
             }
             guard !metadata.wasRecreated(known) else {
                 return Fault(.dataLoss, SourceMetadata.recreatedReason)

@@ -133,7 +133,9 @@ package struct SourceTopicReader {
             }
             .map { batches throws(Fault) -> CommittedBatches in
                 guard let batches else {
-                    throw Fault(.offsetOutOfRange, "the source is deleting from \(partition.name)")
+                    throw Fault(
+                        .offsetOutOfRange, "the source is deleting from \(partition.name)",
+                        hint: "Repeat the command.")
                 }
                 return batches
             }

@@ -99,7 +99,10 @@ struct ShareStateLoader {
         case .groupIDNotFound: Fault(.groupNotFound, "\(key.group) is not a share group")
         case .unknownMemberID:
             Fault(.groupNotFound, "no member of \(key.group) is subscribed to the topic")
-        case .groupMaxSizeReached: Fault(.overloaded, "the groups have used up memory.groups")
+        case .groupMaxSizeReached:
+            Fault(
+                .overloaded, "the groups have used up memory.groups",
+                hint: "Delete unused groups, or raise memory.groups.")
         default: Fault(.unreachable, "the coordinator of \(key.group) is not available")
         }
     }

@@ -87,7 +87,9 @@ final class ShareContext {
         if let leader = leader(of: key) { return leader }
         let log = try host.logState(of: key.partition)
         guard hasMemory(for: SharePartitionLeader.baseSize(of: key)) else {
-            throw Fault(.overloaded, "the share groups have used up memory.share_groups")
+            throw Fault(
+                .overloaded, "the share groups have used up memory.share_groups",
+                hint: "Delete unused share groups, or raise memory.share_groups.")
         }
         if leaders[key.partition] == nil { host.setWatched(key.partition, true) }
         let leader = SharePartitionLeader(key, log, self)

@@ -16,7 +16,7 @@ enum PathList {
         let prefix = names[...last].joined(separator: "/")
         guard access(prefix, F_OK) != 0, errno == ENOENT else { return }
         throw SettingDefinition.Mismatch(
-            expected: "one local path, not a list. If '\(prefix)' is a name, create it first")
+            expected: "one local path, not a list. To use '\(prefix)' as it is, create it first")
     }
 
     /// The warning for a list that an earlier release has turned into nested directories.

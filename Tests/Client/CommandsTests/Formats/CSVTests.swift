@@ -163,6 +163,8 @@ struct CSVTests {
     func repeatedHeader() throws {
         let table = "a,b\n" + String(repeating: "1,2\n", count: 10)
         #expect(try read(table + table).last == "line 12: it repeats the header")
+        #expect(
+            try read("id,name\n1,Ada\nid,name\n2,Bob\n").last == "line 3: it repeats the header")
     }
 
     @Test(

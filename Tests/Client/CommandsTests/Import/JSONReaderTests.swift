@@ -72,6 +72,15 @@ struct JSONReaderTests {
         #expect(error?.reason.prefix(reason.count) == reason[...])
     }
 
+    @Test("are not blamed for a value that has no fields, or for being plain objects")
+    func plainObjects() {
+        let error = #expect(throws: BadInput.self) { try KeyField(path: "id").key(of: [0x33]) }
+        #expect(error?.reason == "its value is not a JSON object")
+        var reader = JSONReader()
+        let hint = reader.readAll(Array(#"{"id":1,"value":3}"#.utf8)).error?.hint
+        #expect(hint?.hasPrefix("To store each object as a value") == true)
+    }
+
     @Test("lose the indentation of a value, but not the spaces of its strings")
     func indented() {
         var reader = JSONReader()

@@ -11,6 +11,8 @@ struct StoppingPointTests {
     func text() {
         #expect(StoppingPoint(before: 0, file: "f").text == "No records were stored.")
         #expect(
+            StoppingPoint(before: 0).text(after: "run: a b") == "run: a b\nNo records were stored.")
+        #expect(
             StoppingPoint(before: 2, behind: 1, file: "f").text
                 == "Stored: the 2 records before it, and 1 after it. Resume with: tail -n +3 f")
         let open = "Its batch was not acknowledged, but may have been stored."

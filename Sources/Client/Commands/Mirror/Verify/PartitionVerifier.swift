@@ -53,7 +53,8 @@ struct PartitionVerifier {
         }
         throw CordwoodError(
             .offsetOutOfRange,
-            "\(topic.name)-\(partition): records are deleted faster than they can be compared")
+            "\(topic.name)-\(partition): records are deleted faster than they can be compared",
+            hint: "Repeat the command, or lengthen the topic's retention.")
     }
 
     private func compare() async throws -> Report {
