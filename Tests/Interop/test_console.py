@@ -151,7 +151,7 @@ def test_wrong_addresses_do_no_harm(page):
     page.goto(f"/#/topics/{ORDERS}/constructor")
     expect(page.locator(PARTITIONS)).to_have_count(1)
     page.goto("/#/groups/..")
-    expect(page.locator(".complaint")).to_contain_text("Use the command line")
+    expect(page.locator(".complaint")).to_contain_text("group .. does not exist")
     page.goto("/#/topics/..%2F..%2Fmetrics")
     expect(page.locator(".complaint").first).to_be_visible()
     page.errors.clear()  # The browser logs the refusal.
@@ -297,7 +297,7 @@ def test_a_live_tail_loses_nothing(page, site):
     expect(counter).to_have_text("10,000 received, 1 no longer shown")
     expect(page.locator("[role=option]").last).to_contain_text("9999 ..")
     page.get_by_label("Search records").fill("7777 ..")
-    expect(page.get_by_text("1 match in 10,000 records.")).to_be_visible()
+    expect(page.get_by_text("1 match in 10,000 loaded records.")).to_be_visible()
     page.get_by_role("button", name="Stop").click()
     expect(page.locator("[role=option]").last).to_contain_text("7777 ..")
 
