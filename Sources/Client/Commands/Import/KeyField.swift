@@ -9,7 +9,9 @@ struct KeyField: Sendable {
         guard value.first(where: { $0 > 0x20 }) == UInt8(ascii: "{") else {
             throw BadInput(
                 "its value is not a JSON object",
-                hint: "--key-field takes the key from a field of the value.")
+                hint: value.first == UInt8(ascii: "[")
+                    ? "If the file is an array of the objects, use -i json."
+                    : "--key-field takes the key from a field of the value.")
         }
         guard let field = try Self.find(path[...], in: value) else {
             let names = try JSONScanner.members(of: value).map { ColumnNames.text($0.name) }

@@ -81,6 +81,14 @@ struct JSONReaderTests {
         #expect(hint?.hasPrefix("To store each object as a value") == true)
     }
 
+    @Test("are told from lines of JSON, with the option that reads them")
+    func notLines() {
+        let error = #expect(throws: BadInput.self) {
+            try KeyField(path: "id").key(of: Array(#"[{"id":1}]"#.utf8))
+        }
+        #expect(error?.hint?.contains("-i json") == true)
+    }
+
     @Test("lose the indentation of a value, but not the spaces of its strings")
     func indented() {
         var reader = JSONReader()
