@@ -35,7 +35,7 @@ enum UsageError {
             Fault(.invalidUsage, message.prefix(1).lowercased() + message.dropFirst()))
         report.why = "Usage: \(usage(of: command, path))"
         report.remedy =
-            equivalents.isEmpty ? "\(name) --help" : equivalents.joined(separator: "\n       ")
+            equivalents.isEmpty ? "\(name) --help" : equivalents.joined(separator: "\n")
         return report
     }
 
