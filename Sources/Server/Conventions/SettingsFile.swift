@@ -202,6 +202,8 @@ public struct SettingsFile {
     /// The line of an error, and its description.
     private static func describe(_ error: YamlError) -> String {
         switch error {
+        case .composer(_, "but found another document", let mark, _):
+            "\(mark.line): a second YAML document begins here, but the file must have only one"
         case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
             .composer(_, let problem, let mark, _):
             "\(mark.line): invalid YAML: \(problem)"

@@ -28,6 +28,12 @@ struct SettingsTreeTests {
         #expect(entry.key == text && value == text)
     }
 
+    @Test("a second document is named")
+    func secondDocument() {
+        let fault = #expect(throws: Fault.self) { try Self.entries("a: 1\n---\nb: 2\n") }
+        #expect(fault?.message.contains("a second YAML document") == true)
+    }
+
     @Test("a value has the line of its key")
     func lines() throws {
         #expect(try Self.entries("# c\na:\n  - 1\nb: 2").map(\.node.source) == ["f:2", "f:4"])

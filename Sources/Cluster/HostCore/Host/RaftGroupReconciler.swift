@@ -287,12 +287,14 @@ final class RaftGroupReconciler {
         for replica in replicas where transfersLeft > 0 && replica.isReady {
             guard let state = states[replica.group] else { continue }
             let mustHandOver = isIneligibleToLead || state.awaitsRebuild
-            let delay =
+            let pause =
                 mustHandOver
                 ? min(Self.handoverDelay, leadershipTransferDelay) : leadershipTransferDelay
+            // On a slow disk a failed transfer holds appends back for longer; they get the whole pause.
+            let grace = Int64(replica.raft.settings.graceTicks) * node.settings.tickMilliseconds
             let preferred = targets[replica.group]?.leader
             guard mustHandOver || (!policy.isMoving && preferred != localServer),
-                state.lastTransfer.map({ now - $0 >= delay }) ?? true
+                state.lastTransfer.map({ now - $0 - grace >= pause }) ?? true
             else { continue }
             let raft = replica.raft
             let candidates = raft.followers.filter { follower in

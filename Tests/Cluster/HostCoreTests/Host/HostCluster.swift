@@ -28,6 +28,14 @@ final class HostCluster {
     /// Whether the servers reach a controller, which confirms that the targets are current.
     var confirmsTargets = true
 
+    /// The time that a sync round takes.
+    var syncMilliseconds: Int64 = 0
+    /// The rounds that are running, with their ends.
+    private var rounds: [(end: Int64, round: SyncRound, node: ReplicaNode)] = []
+    /// Whether a leader's requests to campaign get lost.
+    var dropsTransfers = false
+    private(set) var droppedTransferCount = 0
+
     static func id(_ server: UInt32) -> ReplicaID {
         ReplicaID(server, of: StoreID(rawValue: UInt128(server)), assignment: 1)
     }
@@ -91,6 +99,7 @@ final class HostCluster {
     func run(milliseconds: Int) {
         for _ in 0..<(milliseconds / 10) {
             now += 10
+            endRounds()
             let arriving = messages
             messages = []
             for (server, host) in zip(UInt32(1)..., hosts) {
@@ -110,13 +119,25 @@ final class HostCluster {
 
     private func perform(_ output: ReplicaNode.Output, at node: ReplicaNode) {
         switch output {
-        case .send(let message):
+        case .send(var message):
+            let count = message.messages.count
+            message.messages.removeAll { dropsTransfers && $0.message.body == .timeoutNow }
+            droppedTransferCount += count - message.messages.count
             messages.append(message)
             routes.insert([message.from, message.to])
-        case .sync(let round): node.endSync(round, round.parts.map { $0.run() })
+        case .sync(let round):
+            rounds.append((now + syncMilliseconds, round, node))
+            endRounds()
         case .read(let read): node.endRead(read, read.run())
         default: break
         }
+    }
+
+    private func endRounds() {
+        for (end, round, node) in rounds where end <= now {
+            node.endSync(round, round.parts.map { $0.run() })
+        }
+        rounds.removeAll { $0.end <= now }
     }
 
     /// Removes a server's reports, and returns the values that `select` finds in them.

@@ -176,6 +176,24 @@ struct ReplicaHostTests {
         #expect(cluster.leaders == [2])
     }
 
+    @Test("on a slow disk, a failed handover is not repeated before appends had their turn")
+    func slowHandover() throws {
+        let cluster = try HostCluster(leadershipTransferDelay: 60_000)
+        cluster.run(seconds: 12)
+        cluster.syncMilliseconds = 3000
+        cluster.dropsTransfers = true
+        cluster[1].node.rewriteJournal()
+        cluster.run(seconds: 3)
+        cluster.perform(.setTarget(RaftGroupTarget(leader: 1), of: group))
+        cluster.perform(.setLeaderPolicy(LeaderPolicy(eligible: [2], isMoving: false)))
+        cluster.run(seconds: 8)
+        #expect(cluster.droppedTransferCount == 1)
+        cluster.dropsTransfers = false
+        cluster.syncMilliseconds = 0
+        cluster.run(seconds: 10)
+        #expect(cluster.leaders == [2])
+    }
+
     @Test("a requested leadership transfer succeeds only from the leader to a voter")
     func transfers() throws {
         let cluster = try HostCluster(voters: [1, 2])
