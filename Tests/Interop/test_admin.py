@@ -125,10 +125,11 @@ def test_the_console_describes_the_topic_settings_as_the_reference_does(server):
     path = "/console/topic-settings.js"
     status, headers, module = call(server, path)
     assert (status, headers["Content-Type"]) == (200, "text/javascript; charset=utf-8")
-    served = json.loads(module.removeprefix(b"export const DESCRIPTIONS = ").removesuffix(b";\n"))
+    served = json.loads(module.removeprefix(b"export const DEFINITIONS = ").removesuffix(b";\n"))
     section = (ROOT / "docs/reference/settings.md").read_text().partition("## Settings of a topic")[2]
     rows = re.findall(r"^\| `([^`]+)` \|[^|]+\|[^|]+\| (.+) \|$", section, re.MULTILINE)
-    assert "retention.ms" in served and served == dict(rows)
+    assert "retention.ms" in served and {
+        name: definition["description"] for name, definition in served.items()} == dict(rows)
     assert call(server, path, headers={"If-None-Match": headers["ETag"]})[0] == 304
 
 

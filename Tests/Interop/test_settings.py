@@ -201,10 +201,10 @@ def test_blank_lines_of_formatted_input_are_skipped_and_counted(binary, shared, 
     assert (
         failed.returncode != 0
         and "(line 4)" in failed.stderr
-        and f"tail -n +4 {path}" in failed.stderr
+        and "No records were stored" in failed.stderr
     )
     read = run(binary, "consume", topic, "-f", "%k=%v;", "--server", shared.address)
-    assert read.stdout == "a=1;=;b=2;c=3;"
+    assert read.stdout == "a=1;=;b=2;"
 
 
 @pytest.fixture

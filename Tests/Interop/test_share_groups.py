@@ -404,5 +404,4 @@ def test_the_guide(binary, tmp_path):
     with Reader(page, binary, tmp_path, isolated=True) as reader:
         reader.adapt("python worker.py", "setpriv --pdeathsig KILL python worker.py")
         reader.finish()
-        reader.run("wait $!")
         assert "Empty" in reader.run("cordwood group describe mailers")
