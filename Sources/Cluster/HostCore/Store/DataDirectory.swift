@@ -57,15 +57,30 @@ package struct DataDirectory: Sendable {
         _ path: String, on fileSystem: any FileSystem
     ) throws(Fault) -> any FileLock {
         do throws(FileError) {
-            let isNew = try fileSystem.status(of: path) == nil
+            // A directory without an id may come from a start that was killed before its syncs.
+            let isNew = try fileSystem.status(of: path + "/" + StoreIDFile.fileName) == nil
             try fileSystem.createDirectory(path)
-            // Without this sync, a power cut could remove the directory with all its synced content.
-            if isNew { try fileSystem.syncDirectory(parent(of: path)) }
+            if isNew { try syncAncestors(of: path, on: fileSystem) }
             if let lock = try fileSystem.lock(lockPath(in: path)) { return lock }
         } catch {
             throw unusable(error)
         }
         throw Fault(.dataDirectoryLocked, "\(path) is in use by another server")
+    }
+
+    /// Makes a directory's name durable, so that no power cut removes it with its synced content.
+    private static func syncAncestors(
+        of path: String, on fileSystem: any FileSystem
+    ) throws(FileError) {
+        let parent = parent(of: path)
+        guard parent != path else { return }
+        do throws(FileError) {
+            try fileSystem.syncDirectory(parent)
+        } catch  where error.reason == .permission || error.reason == .readOnly {
+            // The server has created nothing in a directory that it may not use.
+            return
+        }
+        try syncAncestors(of: parent, on: fileSystem)
     }
 
     static func parent(of path: String) -> String {

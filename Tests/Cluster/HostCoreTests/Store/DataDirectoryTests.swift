@@ -57,6 +57,19 @@ struct DataDirectoryTests {
         #expect(try disk.list("/data/partitions") == ["new"])
     }
 
+    @Test(
+        "a directory that a killed start has created outlasts a power cut after the next start",
+        arguments: 1...8 as ClosedRange<UInt64>, ["/data", "/var/lib/data"])
+    func unsyncedDirectory(seed: UInt64, path: String) throws {
+        let disk = SimulatedFileSystem(seed: seed)
+        try disk.createDirectory(path)
+        disk.crashKeepingCache()
+        _ = try DataDirectory.lock(path, on: disk)
+        _ = try DataDirectory(path, on: disk, newID: StoreID(rawValue: 7))
+        disk.crash()
+        #expect(try disk.status(of: path + "/store.id") != nil)
+    }
+
     @Test("removing a replica also deletes its subfolders and the old files kept during a rebuild")
     func removal() throws {
         let directory = try open()
