@@ -73,7 +73,7 @@ package struct DataDirectory: Sendable {
         of path: String, on fileSystem: any FileSystem
     ) throws(FileError) {
         let parent = parent(of: path)
-        guard parent != path else { return }
+        guard path != "/", parent != path else { return }
         do throws(FileError) {
             try fileSystem.syncDirectory(parent)
         } catch  where error.reason == .permission || error.reason == .readOnly {
