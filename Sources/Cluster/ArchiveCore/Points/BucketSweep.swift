@@ -225,7 +225,15 @@ package struct BucketSweep: Sendable {
         throws(BucketError) -> [ObjectReference]?
     {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
-        let manifest = try archive.manifest()
+        let isEmpty =
+            Manifest().segmentHoles(in: state).isEmpty && Manifest().tailHoles(in: state).isEmpty
+        let manifest: Manifest
+        do throws(BucketError) {
+            manifest = try archive.manifest()
+        } catch  where error.isLoss && isEmpty {
+            // Nobody uploads the last, empty manifest again once a topic's tiering has ended.
+            return []
+        }
         var rows: [Manifest.Row] = []
         for row in manifest.rows { rows += try archive.rows(of: row) }
         var retained = state
