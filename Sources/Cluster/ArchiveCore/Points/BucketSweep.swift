@@ -203,7 +203,9 @@ package struct BucketSweep: Sendable {
                 ? oldest : try objects(of: log, states.newest, from: states.start, in: bucket)
         else { return nil }
         let listing = try FolderListing(of: log, in: lineage, of: bucket)
-        guard newest.allSatisfy(listing.contains) else { return nil }
+        guard states.newest.needsNoObjects || newest.allSatisfy(listing.contains) else {
+            return nil
+        }
         let needed = Set((oldest + newest).map(\.random))
         let garbage = listing.newestFirst.filter { entry in
             entry.object.serial <= states.oldest.manifest.serial
@@ -225,14 +227,12 @@ package struct BucketSweep: Sendable {
         throws(BucketError) -> [ObjectReference]?
     {
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
-        let isEmpty =
-            Manifest().segmentHoles(in: state).isEmpty && Manifest().tailHoles(in: state).isEmpty
         let manifest: Manifest
         do throws(BucketError) {
             manifest = try archive.manifest()
-        } catch  where error.isLoss && isEmpty {
+        } catch  where error.isLoss && state.needsNoObjects {
             // Nobody uploads the last, empty manifest again once a topic's tiering has ended.
-            return []
+            return [state.manifest]
         }
         var rows: [Manifest.Row] = []
         for row in manifest.rows { rows += try archive.rows(of: row) }
@@ -302,5 +302,12 @@ package struct BucketSweep: Sendable {
             precondition(
                 topics.contains(log.topic), "the topic of retained log \(log.text) is not retained")
         }
+    }
+}
+
+extension ArchiveState {
+    /// Whether an empty manifest describes this version of the archive completely.
+    fileprivate var needsNoObjects: Bool {
+        Manifest().segmentHoles(in: self).isEmpty && Manifest().tailHoles(in: self).isEmpty
     }
 }

@@ -87,6 +87,27 @@ struct BucketSweepTests {
         }
     }
 
+    @Test(
+        "a lost manifest stops the bucket sweep of its log, unless the archive has no records",
+        arguments: [false, true], [false, true])
+    mutating func lostManifest(hasRecords: Bool, isDamaged: Bool) throws {
+        var last = archives[3]
+        last.manifest.serial.term = Term(1000)
+        last.manifest.random += 1
+        if !hasRecords {
+            last.end = last.tailEnd
+            last.start = last.tailEnd.offset
+        }
+        let manifest = ObjectKeys.key(of: last.manifest, .manifest, in: id)
+        bucket[manifest] = isDamaged ? [1] : nil
+        for number in 5...6 as ClosedRange<UInt64> { try keep(last, as: number) }
+        let logs = folder.keys.folder(of: id)
+        let stored = bucket.keys.filter { $0.hasPrefix(logs) }
+        #expect(((try? sweep()) == nil) == hasRecords)
+        let expected = stored.filter { hasRecords || $0 == manifest }
+        #expect(bucket.keys.filter { $0.hasPrefix(logs) } == expected)
+    }
+
     @Test("a bucket sweep deletes expired restore points and objects, but not other programs' keys")
     func kept() throws {
         let logs = folder.keys.folder(of: id)
