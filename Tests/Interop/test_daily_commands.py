@@ -233,32 +233,32 @@ def test_dead_letters_go_back_once_with_their_headers(cluster, server):  # noqa:
 
 
 def test_a_redrive_uses_copies_of_expired_records_and_names_what_it_skips(server):
-    def letter(offset, value=None, topic="work", group="crew"):
+    def letter(offset, value=None, topic="jobs", group="crew"):
         fields = {"topic": topic, "partition": "0", "offset": str(offset), "group": group}
         return {"value": value,
                 "headers": {f"__dlq.errors.{name}": text for name, text in fields.items()}}
 
-    for name in ("work", "dlq.work"):
+    for name in ("jobs", "dlq.jobs"):
         server.command("topic", "create", name)
-    post(server, "topics/work/records", [{"value": str(number)} for number in range(1500)])
-    server.command("topic", "trim", "work", "--before", 2, "--yes")
+    post(server, "topics/jobs/records", [{"value": str(number)} for number in range(1500)])
+    server.command("topic", "trim", "jobs", "--before", 2, "--yes")
     # More letters than one step takes.
-    post(server, "topics/dlq.work/records", [
+    post(server, "topics/dlq.jobs/records", [
         letter(0), letter(1, "copy"), letter(2, group="others"), letter(0, "x", topic="gone"),
         letter(0, "x", topic="__cordwood_audit"), *map(letter, range(300, 1500))])
-    words = ("group", "redrive", "crew", "--dead-letter-topic", "dlq.work", "--yes")
+    words = ("group", "redrive", "crew", "--dead-letter-topic", "dlq.jobs", "--yes")
     status, output = attempt(server, *words)
     assert status == FAILED
-    assert "skipped dlq.work-0 offset 0: its record is gone" in output
-    assert "skipped dlq.work-0 offset 3: gone-0 does not exist" in output
-    assert "skipped dlq.work-0 offset 4: __cordwood_audit is an internal topic" in output
+    assert "skipped dlq.jobs-0 offset 0: its record is gone" in output
+    assert "skipped dlq.jobs-0 offset 3: gone-0 does not exist" in output
+    assert "skipped dlq.jobs-0 offset 4: __cordwood_audit is an internal topic" in output
     assert attempt(server, *words) == (0, "no dead letters to send\n")
-    assert server.command("consume", "work", "--from", 1500).split() == [
+    assert server.command("consume", "jobs", "--from", 1500).split() == [
         "copy", *map(str, range(300, 1500))]
 
     # A refused record is named, and waits for the next run.
     server.command("topic", "create", "small", "--set", "max.message.bytes=2000")
-    post(server, "topics/dlq.work/records", letter(0, "x" * 3000, topic="small"))
+    post(server, "topics/dlq.jobs/records", letter(0, "x" * 3000, topic="small"))
     for _ in range(2):
         status, output = attempt(server, *words)
-        assert status == FAILED and "1 dead letter for small from dlq.work-0 offset 1205" in output
+        assert status == FAILED and "1 dead letter for small from dlq.jobs-0 offset 1205" in output
