@@ -136,7 +136,10 @@ def test_a_lost_bucket_is_given_up_after_its_losses_are_named(make_site, is_stan
     assert not [kind for kind in site.problems() if "bucket" in kind or "restore" in kind]
     assert "has no bucket" in site.refusal("remote", "status")
     site.run("topic", "config", "orders", "--set", "retention.ms=1")
-    eventually(lambda: site.read("orders") == [], 2 * SECONDS, "retention")
+    # A read that retention overtakes fails, so the test waits for the new start first.
+    end = evicted + len(local)
+    eventually(lambda: site.partitions("orders")[0]["start"] == end, 2 * SECONDS, "retention")
+    assert site.read("orders") == []
 
 
 def test_a_record_on_any_disk_reaches_all_replicas_after_the_bucket_is_given_up(make_site):
