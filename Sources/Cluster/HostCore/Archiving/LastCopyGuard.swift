@@ -12,19 +12,23 @@ internal import Replication
 /// records.
 ///
 /// Each replica evicts independently, so one replica may have segments that all other replicas
-/// lack. The leader lets a replica drop its segments only if a recent check has found all objects
-/// in the bucket. If objects are known to be lost, the leader instead waits until their records are
-/// uploaded again or deleted, or until an operator puts the objects back.
+/// lack. The leader lets a replica drop its segments only in the iteration of the event loop in
+/// which a check has found all objects in the bucket. If objects are known to be lost, the leader
+/// instead waits until their records are uploaded again or deleted, or until an operator puts the
+/// objects back.
 ///
 /// Availability takes priority in two cases. First, an unresponsive replica is replaced without a
 /// check. Second, a Raft snapshot may reset a follower if the bucket does not respond, or if for 5
 /// s the leader could not commit without that follower.
 final class LastCopyGuard {
-    private enum State {
-        /// A check of the log's objects in the bucket is queued or running.
-        case wanted(since: Int64)
-        /// The last check has found all of the log's objects in the bucket.
-        case intact(at: Int64)
+    /// A leader's wait for a check of its log's objects in the bucket.
+    private struct Wait {
+        /// When the wait began, or when a check last found that an object is lost.
+        var since: Int64
+        /// When the leader last asked for the check.
+        var lastRequest: Int64
+        /// The latest withheld Raft snapshot for each follower.
+        var snapshots: [NodeMessage] = []
     }
 
     /// The most milliseconds for which a leader delays a Raft snapshot to wait for a check of the
@@ -36,16 +40,16 @@ final class LastCopyGuard {
     /// The most milliseconds for which a leader delays a Raft snapshot if it cannot commit entries
     /// without the follower that needs the snapshot.
     private static let majorityTimeout: Int64 = 5000
-    /// Milliseconds for which the result of a successful check is valid.
-    private static let checkValidity: Int64 = 5000
 
     /// Whether the server has a bucket.
     var isActive = false
     /// The objects in the bucket that are known to be missing or damaged.
     var losses = KnownArchiveLosses()
+    /// The Raft groups whose objects a check has found in this iteration of the event loop.
+    private(set) var confirmedGroups: [RaftGroupID] = []
 
     private let node: ReplicaNode
-    private var states: [RaftGroupID: State] = [:]
+    private var waits: [RaftGroupID: Wait] = [:]
     /// For each leader that cannot commit entries until it sends a Raft snapshot, when it first
     /// delayed that snapshot.
     private var majorityWaits: [RaftGroupID: (term: Term, since: Int64)] = [:]
@@ -59,7 +63,7 @@ final class LastCopyGuard {
     init(_ node: ReplicaNode) { self.node = node }
 
     func remove(_ group: RaftGroupID) {
-        states[group] = nil
+        waits[group] = nil
         majorityWaits[group] = nil
     }
 
@@ -71,18 +75,41 @@ final class LastCopyGuard {
         }
     }
 
-    /// Drops each outgoing Raft snapshot that could erase a follower's last copy of some records.
-    ///
-    /// The leader sends a dropped snapshot again later.
-    func withholdSnapshots(in outputs: inout [ReplicaNode.Output]) {
+    /// Ends an iteration of the event loop: withholds each outgoing Raft snapshot that could erase a
+    /// follower's last copy of some records, and adds the snapshots whose check has just succeeded.
+    func endTurn(_ outputs: inout [ReplicaNode.Output]) {
         guard isActive else { return }
+        for group in confirmedGroups {
+            let snapshots = waits.removeValue(forKey: group)?.snapshots ?? []
+            outputs += snapshots.filter(isOfCurrentLeader).map { .send($0) }
+        }
+        withholdSnapshots(in: &outputs)
+        confirmedGroups = []
+    }
+
+    private func isOfCurrentLeader(_ bundle: NodeMessage) -> Bool {
+        bundle.messages.allSatisfy { snapshot in
+            guard let leader = node.replica(of: snapshot.group) else { return false }
+            return leader.isReady && leader.raft.term == snapshot.message.term
+        }
+    }
+
+    private func withholdSnapshots(in outputs: inout [ReplicaNode.Output]) {
         for index in outputs.indices.reversed() {
-            guard case .send(var bundle) = outputs[index],
+            guard case .send(let bundle) = outputs[index],
                 bundle.messages.contains(where: { $0.isSnapshot })
             else { continue }
-            bundle.messages.removeAll { $0.isSnapshot && !permitsSnapshot($0) }
+            var permitted: [PeerMessage] = []
+            for message in bundle.messages {
+                if message.isSnapshot, !permitsSnapshot(message) {
+                    waits[message.group]?.snapshots.removeAll { $0.to == bundle.to }
+                    waits[message.group]?.snapshots.append(bundle.containing([message]))
+                } else {
+                    permitted.append(message)
+                }
+            }
             outputs.replaceSubrange(
-                index...index, with: bundle.messages.isEmpty ? [] : [.send(bundle)])
+                index...index, with: permitted.isEmpty ? [] : [.send(bundle.containing(permitted))])
         }
     }
 
@@ -99,7 +126,7 @@ final class LastCopyGuard {
             return hasWaitedForMajority(leader)
         }
         majorityWaits[leader.group] = nil
-        guard case .wanted(let since) = states[leader.group] else { return false }
+        guard let since = waits[leader.group]?.since else { return false }
         return node.now.milliseconds - max(since, lastSuccess ?? since) >= Self.snapshotTimeout
     }
 
@@ -121,22 +148,24 @@ final class LastCopyGuard {
     /// needed.
     private func permitsErasingSegments(at member: ReplicaID, by leader: Replica) -> Bool {
         let group = leader.group
-        let now = node.now.milliseconds
         guard isActive, leader.log.hasArchivedRecords, leader.log.retainedArchive != nil else {
             return true
         }
         if let loss = losses.byGroup[group] {
-            states[group] = nil
+            waits[group] = nil
             // Refuse even if no replica has reported a copy of the lost records. A lagging replica
             // may have them in a transaction that is still open in its log. It does not report
             // these records, because it cannot upload them until it knows the transaction's
             // outcome.
             return loss.keeper == nil && loss.unreadable == nil
         }
-        switch states[group] {
-        case .intact(let time) where now - time <= Self.checkValidity: return true
-        case .intact, nil: states[group] = .wanted(since: now)
-        case .wanted: break
+        if confirmedGroups.contains(group) { return true }
+        let now = node.now.milliseconds
+        // A wait that the leader has abandoned must not count toward the timeout of a new snapshot.
+        if let wait = waits[group], now - wait.lastRequest < Self.snapshotTimeout {
+            waits[group]?.lastRequest = now
+        } else {
+            waits[group] = Wait(since: now, lastRequest: now)
         }
         if !running.contains(group), !due.contains(group) { due.append(group) }
         return false
@@ -157,10 +186,21 @@ final class LastCopyGuard {
     /// Handles the result of a check of a log's objects in the bucket.
     func end(_ check: ArchiveCheck, _ error: BucketError?) {
         running.remove(check.group)
-        guard error == nil else { return }
-        let now = node.now.milliseconds
-        lastSuccess = now
-        if states[check.group] != nil { states[check.group] = .intact(at: now) }
+        if error == nil {
+            lastSuccess = node.now.milliseconds
+            if waits[check.group] != nil { confirmedGroups.append(check.group) }
+        } else if error?.isLoss == true {
+            // The bucket responds, so the timeout for an unresponsive bucket starts again.
+            waits[check.group]?.since = node.now.milliseconds
+        }
+    }
+}
+
+extension NodeMessage {
+    fileprivate func containing(_ messages: [PeerMessage]) -> NodeMessage {
+        var bundle = self
+        bundle.messages = messages
+        return bundle
     }
 }
 

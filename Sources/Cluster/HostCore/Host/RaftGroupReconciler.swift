@@ -115,6 +115,16 @@ final class RaftGroupReconciler {
         }
     }
 
+    /// Proposes the membership changes that have waited for a check of the bucket.
+    func resumeReassignments(of groups: [RaftGroupID]) {
+        for group in groups {
+            guard let replica = node.replica(of: group), replica.isReady,
+                states[group]?.confirmedTerm == replica.raft.term
+            else { continue }
+            changeMembers(of: replica)
+        }
+    }
+
     /// Returns whether a leader knows that no reassignment of its partition is in progress.
     ///
     /// If the leader's target may be outdated, this method asks the control plane to confirm the
@@ -229,7 +239,10 @@ final class RaftGroupReconciler {
         node.perform(.wake, of: replica.group)
         guard next.voters == current.voters || canCommit(next.voters, replica) else { return }
         let leaving = current.members.filter { !(next.voters + next.learners).contains($0) }
-        guard lastCopyGuard.permitsRemoval(of: leaving, by: replica) else { return }
+        // The guard is asked last, because each question costs a check of the bucket.
+        guard replica.raft.acceptsChange(voters: next.voters, learners: next.learners),
+            lastCopyGuard.permitsRemoval(of: leaving, by: replica)
+        else { return }
         node.perform(
             .changeMembers(voters: next.voters, learners: next.learners), of: replica.group)
     }

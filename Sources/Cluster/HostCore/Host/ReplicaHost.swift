@@ -289,9 +289,10 @@ package final class ReplicaHost {
     /// ``Replication/ReplicaNode/Output/expired(_:)``, because the host turns that output into a
     /// report.
     package func endTurn() -> [ReplicaNode.Output] {
+        reconciler.resumeReassignments(of: archiver.lastCopyGuard.confirmedGroups)
         var outputs = node.endTurn()
         for output in outputs { handle(output) }
-        archiver.lastCopyGuard.withholdSnapshots(in: &outputs)
+        archiver.lastCopyGuard.endTurn(&outputs)
         guard !lostServers.isEmpty else { return outputs }
         outputs.removeAll { if case .send(let message) = $0 { isLost(message.to) } else { false } }
         return outputs

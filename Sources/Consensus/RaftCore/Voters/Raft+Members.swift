@@ -21,6 +21,11 @@ extension Raft {
         append(configuration.joined(with: target), into: &effects)
     }
 
+    /// Whether this replica would begin a change to these members now.
+    package func acceptsChange(voters: [ReplicaID], learners: [ReplicaID]) -> Bool {
+        refusal(of: Configuration(voters: voters, learners: learners)) == nil
+    }
+
     private func refusal(of target: Configuration) -> ChangeRefusal? {
         guard leads else { return .notLeader(leader: leader) }
         guard !target.voters.isEmpty else { return .noVoters }
