@@ -10,7 +10,7 @@ extension ConsoleFile {
             JSON.Member(
                 definition.name,
                 .members([
-                    "description": .string(definition.documentation),
+                    "description": .string(definition.description),
                     "range": .string(definition.range), "initial": .string(definition.defaultValue),
                 ]))
         }

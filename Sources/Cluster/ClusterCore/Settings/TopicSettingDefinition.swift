@@ -93,18 +93,6 @@ public struct TopicSettingDefinition: Sendable {
     /// The values that need no feature level, for people; `nil` if all need one.
     public var earlierRange: String? { featureLevel == 0 ? range : earlierValues?.range }
 
-    /// The description with the required feature level, as the reference and the console show it.
-    package var documentation: String {
-        guard featureLevel > 0 else { return description }
-        guard let earlierRange else {
-            return "\(description) Requires feature level \(featureLevel)."
-        }
-        if role == .compatibility || hasLeveledDefault {
-            return "\(description) Non-default values require feature level \(featureLevel)."
-        }
-        return "\(description) Below feature level \(featureLevel): \(earlierRange)."
-    }
-
     /// Whether all accepted values stand for the server's only behaviour.
     public var isFixed: Bool { if case .fixed = values { true } else { false } }
 

@@ -139,7 +139,7 @@ public enum SettingsReference {
                     definition.defaultValue == "\(Int64.max)"
                     ? definition.defaultValue : definition.readableValue(in: TopicSettings())
                 return "| `\(definition.name)` | \(definition.range) | "
-                    + "\(value.isEmpty ? "empty" : "`\(value)`") | \(definition.documentation) |"
+                    + "\(value.isEmpty ? "empty" : "`\(value)`") | \(definition.description) |"
             }
     }
 

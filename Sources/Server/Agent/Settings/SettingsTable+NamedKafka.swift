@@ -22,8 +22,7 @@ extension SettingsTable {
                     Listen address of an additional Kafka listener. Its clients receive each \
                     server's address for the listener of the same name. NAME is \
                     \(NamedSection.nameRange); environment variables use _ for -. A server can have at \
-                    most \(NamedListener.countMax), and a cluster requires feature level \
-                    \(ClusterState.listenersLevel). Non-loopback addresses require TLS or \
+                    most \(NamedListener.countMax). Non-loopback addresses require TLS or \
                     insecure_allow_plaintext.
                     """),
             .text(
