@@ -98,5 +98,5 @@ def test_a_cluster_is_restored_from_its_backup(binary, tmp_path):
         [process] = reader.servers.values()
         reader.run(f"kill {process}; wait {process}")
         reader.follow("debug verify")
-        reader.run("rm -r data")
+        reader.run("rm -r backup-demo")
         reader.finish()

@@ -314,8 +314,8 @@ def test_uploads_continue_after_retention_has_emptied_the_archive(server):
 def test_a_topic_that_becomes_tiered_uploads_its_old_segments(server):
     topic = Topic(server, base={"segment.bytes": "1MiB"}).write(3)
     guide = (ROOT / "docs/guides/object-storage.md").read_text()
-    [command] = re.findall(r"(?m)^    cordwood (topic \w+ orders .*storage\.enable=true.*)$", guide)
-    server.command(*command.replace("orders", topic.name).split())
+    [command] = re.findall(r"(?m)^    cordwood (topic config .*storage\.enable=true.*)$", guide)
+    server.command(*command.replace("clickstream", topic.name).split())
     topic.wait_for_upload().configure({"local.retention.bytes": 0})
     topic.wait_for_eviction().check()
 
