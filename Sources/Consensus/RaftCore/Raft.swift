@@ -66,6 +66,8 @@ public struct Raft: Sendable {
     /// The leader of this term, if known.
     public internal(set) var leader: ReplicaID?
     var clock = ElectionClock()
+    /// Whether the shell has to call ``sendDeferredEntries(into:)`` soon.
+    package internal(set) var hasDeferredEntries = false
 
     // A follower's view of its leader's log, reset when the term changes.
 

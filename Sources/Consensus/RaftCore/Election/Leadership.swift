@@ -22,6 +22,10 @@ struct Leadership: Sendable {
     var commitWait = CommitWait()
     /// Whether a caller waits for the current change of members.
     var changeIsAwaited = false
+    /// The nodes of the followers, the most preferred one first: see ``Raft/rankFollowers(by:)``.
+    var ranking: [UInt64] = []
+    /// Whether the followers made the latest commit before the leader had synced its entries.
+    var isDiskBehind = false
 
     // Reads (thesis 6.4).
 

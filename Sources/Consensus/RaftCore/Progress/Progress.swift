@@ -28,6 +28,8 @@ struct Progress: Sendable, Equatable {
     var state = State.probe
     /// Whether a probe awaits its reply.
     var probeIsOut = false
+    /// Whether the entries from ``next`` on wait for later ones.
+    var isDeferred = false
     /// Whether the follower was heard since the last quorum check.
     var isActive = true
     /// Whether the follower was heard between the last two quorum checks.

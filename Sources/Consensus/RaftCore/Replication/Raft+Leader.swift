@@ -11,12 +11,20 @@ extension Raft {
         advanceCommit(into: &effects)
     }
 
-    /// Sends one member its missing entries.
+    /// Sends one member its missing entries, or defers them.
+    mutating func replicate(to number: Int, into effects: inout [Effect]) {
+        guard mayDefer(to: number) else { return sendMissing(to: number, into: &effects) }
+        leadership.progress[number].isDeferred = true
+        hasDeferredEntries = true
+    }
+
+    /// Sends one member its missing entries now.
     ///
     /// - Parameter isProbing: Whether to send an append even without entries, to get a reply.
-    mutating func replicate(
+    mutating func sendMissing(
         to number: Int, isProbing: Bool = false, into effects: inout [Effect]
     ) {
+        defer { leadership.progress[number].isDeferred = false }
         var isProbing = isProbing
         while maySend(to: number), leadership.progress[number].next <= lastIndex || isProbing {
             guard sendNext(to: number, isProbing: isProbing, into: &effects) else { return }
@@ -59,9 +67,11 @@ extension Raft {
             return false
         }
         let (infos, bytes) = batch(from: first)
+        // A follower takes entries that arrive committed for old ones: see ``lateIndex``.
+        let announced = progress.isDeferred ? min(commit, first.previous) : commit
         let append = Append(
             previousIndex: first.previous, previousTerm: previousTerm, entries: infos,
-            commit: commit)
+            commit: announced)
         send(.append(append), to: progress.id, into: &effects)
         noteSent(to: number, through: append.lastIndex, bytes: bytes)
         return true
@@ -232,7 +242,7 @@ extension Raft {
         leadership.progress[number].state = .probe
         leadership.progress[number].probeIsOut = false
         leadership.progress[number].narrowWindow()
-        replicate(to: number, isProbing: true, into: &effects)
+        sendMissing(to: number, isProbing: true, into: &effects)
     }
 
     mutating func receive(
@@ -251,7 +261,7 @@ extension Raft {
         switch progress.state {
         case .probe:
             leadership.progress[number].probeIsOut = false
-            replicate(to: number, isProbing: progress.match < lastIndex, into: &effects)
+            sendMissing(to: number, isProbing: progress.match < lastIndex, into: &effects)
         case .replicate:
             // Once a tick: under load there are heartbeats after each commit as well.
             guard progress.checkedTick != leadership.ticks else { return }
@@ -267,7 +277,7 @@ extension Raft {
                 leadership.progress[number].releaseFirst()
                 marks.insert(.windowReopenedByHeartbeat)
             }
-            replicate(to: number, isProbing: true, into: &effects)
+            sendMissing(to: number, isProbing: true, into: &effects)
         case .snapshot:
             leadership.progress[number].snapshotTicks += 1
             guard leadership.progress[number].snapshotTicks >= settings.electionTicks else {
@@ -298,7 +308,8 @@ extension Raft {
             firstOfTerm: leadership.firstIndex.rawValue, last: lastIndex.rawValue)
         let index = LogIndex(commitment.index(after: commit.rawValue))
         guard index > commit else { return }
-        if index > durableIndex { marks.insert(.committedWithoutOwnDisk) }
+        leadership.isDiskBehind = index > durableIndex
+        if leadership.isDiskBehind { marks.insert(.committedWithoutOwnDisk) }
         commit = index
         effects.append(.commit(index))
         trimTail()

@@ -48,6 +48,10 @@ extension ReplicaNode {
     package func append(
         _ batches: [BatchBuffer], as roles: [TransactionRole?], bytes: Int, to replica: Replica
     ) throws(ProposalRefusal) -> Log.AppendResult {
+        if !replica.peerNodes.isEmpty {
+            deferrals.noteAppend(at: now.milliseconds)
+            replica.raft.rankFollowers(by: deferrals.ranking)
+        }
         var last = replica.log.lastIndex
         let result = try call(replica) { replica, wanted in
             Result { () throws(ProposalRefusal) in

@@ -30,12 +30,18 @@ extension ReplicaNode {
     private func pass(_ message: PeerMessage, to replica: Replica) {
         if replica.raft.isPinBlocking { releasePin(of: replica) }
         defer { if replica.raft.isPinBlocking { releasePin(of: replica) } }
+        let commit = replica.raft.commit
         call(replica) { replica, wanted in
             do throws(PeerMessageError) {
                 try replica.receive(message, into: &wanted)
             } catch {
                 // Treat a malformed message as lost: send no reply.
             }
+        }
+        // A spare follower that completes a commit has overtaken a preferred one, despite its delay.
+        let sender = message.message.from
+        if replica.raft.commit > commit, replica.ask({ $0.isSpare(sender) }) {
+            deferrals.prefer(peer: sender.node)
         }
     }
 
@@ -228,6 +234,7 @@ extension ReplicaNode {
         }
         var peer = PeerNode(node)
         peer.groupCount = 1
+        deferrals.add(peer: node)
         peers.insert(peer, at: peers.firstIndex { $0.node > node } ?? peers.count)
     }
 
@@ -237,6 +244,7 @@ extension ReplicaNode {
         if peers[number].groupCount == 0 {
             strangers += peers[number].outbox
             peers.remove(at: number)
+            deferrals.remove(peer: node)
             crowded = peers.filter(\.isCrowded).map(\.node)
         }
     }

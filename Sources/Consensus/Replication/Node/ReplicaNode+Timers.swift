@@ -17,6 +17,7 @@ extension ReplicaNode {
         var next = nextHousekeeping
         if settings.vouchMilliseconds != nil, !ahead.isEmpty { next = min(next, nextVouch) }
         if needsTicks { next = min(next, nextTick) }
+        if let deadline = deferrals.deadline { next = min(next, deadline) }
         if let delay = copies.delay(at: now.milliseconds) {
             next = min(next, now.milliseconds + delay)
         }
@@ -31,6 +32,9 @@ extension ReplicaNode {
 
     func runTimers() {
         tickTimed()
+        for replica in deferrals.takeDue(at: now.milliseconds) {
+            call(replica) { $0.sendDeferredEntries(into: &$1) }
+        }
         if needsTicks, now.milliseconds >= nextTick {
             // Do not make up for missed ticks: after a pause of the process they would cause
             // needless elections.

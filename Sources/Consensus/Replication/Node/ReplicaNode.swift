@@ -68,6 +68,9 @@ public final class ReplicaNode {
         public var confirmsRetention = false
         /// Whether the owner can run several sync rounds at once: see ``SyncLanes``.
         package var hasConcurrentRounds = false
+        /// The longest time for which a busy node defers entries for followers that it does not need
+        /// for a commit; 0 for none.
+        package var deferralMilliseconds: Int64 = 5
 
         /// Creates settings with defaults.
         public init(node: UInt64, cluster: UInt64, incarnation: UInt64) {
@@ -165,6 +168,7 @@ public final class ReplicaNode {
 
     /// Reads from logs for followers that are far behind.
     var copies: CopyThrottle
+    var deferrals: Deferrals
 
     var nextTick: Int64 = 0
     var nextVouch: Int64 = 0
@@ -202,6 +206,7 @@ public final class ReplicaNode {
         self.now = now
         journal = commons.journal.with { $0 }
         copies = CopyThrottle(commons.copies)
+        deferrals = Deferrals(delay: settings.deferralMilliseconds)
         scheduler = SyncLanes(areSeparate: settings.hasConcurrentRounds)
         syncLatency = SyncLatency(timeout: settings.lossTicks)
         journalLatency = SyncLatency(timeout: settings.lossTicks)
@@ -287,6 +292,7 @@ public final class ReplicaNode {
         awake.removeAll(where: isRemoved)
         losses.removeAll { isRemoved($0.replica) }
         deposed.removeAll(where: isRemoved)
+        deferrals.removeAll(where: isRemoved)
         changed.removeAll(where: isRemoved)
         timed.removeAll(where: isRemoved)
         stalled.removeAll(where: isRemoved)
@@ -377,7 +383,11 @@ public final class ReplicaNode {
         replica.now = now.wall
         if replica.crowded != crowded { replica.crowded = crowded }
         cachedBytes -= replica.cache.bytes
+        let wasDeferring = replica.raft.hasDeferredEntries
         let value = body(replica, &wanted)
+        if replica.raft.hasDeferredEntries, !wasDeferring {
+            deferrals.add(replica, at: now.milliseconds)
+        }
         cachedBytes += replica.cache.bytes
         limitCaches(after: replica)
         for output in wanted { take(output, of: replica) }

@@ -23,11 +23,24 @@ extension Replica {
     private func decide(
         _ input: Input, carrying message: PeerMessage?, into outputs: inout [ReplicaOutput]
     ) {
+        if case .storageFailed = input { failureIsTold = true }
+        performEffects(carrying: message, into: &outputs) { $0.receive(input, into: &$1) }
+    }
+
+    /// Sends the entries that the core has deferred.
+    func sendDeferredEntries(into outputs: inout [ReplicaOutput]) {
+        performEffects(carrying: nil, into: &outputs) { $0.sendDeferredEntries(into: &$1) }
+    }
+
+    /// Performs the effects of a call of the core.
+    private func performEffects(
+        carrying message: PeerMessage?, into outputs: inout [ReplicaOutput],
+        of call: (inout Raft, inout [Effect]) -> Void
+    ) {
         var effects: [Effect] = []
         swap(&effects, &self.effects)
-        if case .storageFailed = input { failureIsTold = true }
         inputCount &+= 1
-        raft.receive(input, into: &effects)
+        call(&raft, &effects)
         for effect in effects { perform(effect, carrying: message, into: &outputs) }
         if !effects.isEmpty { effects.removeAll(keepingCapacity: true) }
         swap(&effects, &self.effects)

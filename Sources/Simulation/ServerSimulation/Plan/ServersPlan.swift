@@ -24,6 +24,8 @@ struct ServersPlan {
     let metadataSnapshotBytes: Int
     let groupSnapshotBytes: Int
     let housekeeping: Int64
+    /// The longest deferral of entries; a long one makes the slow clients count as a busy load.
+    let deferral: Int64
     let leaderPause: Int64
     let replaceAfter: Int64
     /// The mean times of a message, of a sync, and until a thread wakes.
@@ -125,6 +127,7 @@ struct ServersPlan {
             ? RemotePlan(
                 &aside, duration: duration, isCopied: probesCopies,
                 losesObjects: options.losesObjects) : nil
+        deferral = aside.pick([5, 40, 150])
     }
 
     var hasMembers: Bool { hasGroups || hasShares }

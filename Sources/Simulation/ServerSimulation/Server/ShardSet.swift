@@ -43,6 +43,7 @@ final class ShardSet {
         self.commons = commons
         var settings = ReplicaNode.Settings(process.identity, hasPeers: process.hasPeers)
         settings.housekeepingMilliseconds = plan.housekeeping
+        settings.deferralMilliseconds = plan.deferral
         threads = (0..<router.count).map { number in
             ShardThread(
                 ReplicaNode(settings, shard: number, of: commons, now: process.time),

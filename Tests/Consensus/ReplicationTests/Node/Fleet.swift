@@ -20,6 +20,10 @@ final class Fleet {
     var cachesBytesMax = 256 << 20
     /// See `ReplicaNode.Settings.waitingBytesMax`.
     var waitingBytesMax = 16 << 20
+    /// See `ReplicaNode.Settings.deferralMilliseconds`; `nil` for the default.
+    var deferralMilliseconds: Int64?
+    /// The nodes whose syncs do not end.
+    var hungDisks: Set<Int> = []
     /// The most bytes of entries in one message to a node.
     private(set) var entryBytesMost = 0
     var network: [NodeMessage] = []
@@ -29,6 +33,10 @@ final class Fleet {
     private(set) var messagesToOneNode = 0
     /// The total number of messages sent by groups.
     private(set) var groupMessageCount = 0
+    /// The total number of messages between nodes, each of which may hold those of many groups.
+    private(set) var nodeMessageCount = 0
+    /// The total number of sync rounds.
+    private(set) var roundCount = 0
     private var starts: UInt64 = 0
 
     init(nodes count: Int, groups groupCount: Int) {
@@ -70,6 +78,7 @@ final class Fleet {
         nodeSettings.wakesPerTick = wakesPerTick
         nodeSettings.cacheBytesMax = cachesBytesMax
         nodeSettings.waitingBytesMax = waitingBytesMax
+        if let deferralMilliseconds { nodeSettings.deferralMilliseconds = deferralMilliseconds }
         let node = ReplicaNode(
             nodeSettings, journal: journal, now: NodeTime(wall: Self.now, milliseconds: 0))
         for group in groups { node.add(try makeReplica(number, group, journal)) }
@@ -105,10 +114,13 @@ final class Fleet {
             case .send(let message):
                 counts[Int(message.to)] += 1
                 groupMessageCount += message.messages.count
+                nodeMessageCount += 1
                 network.append(message)
                 let sizes = message.messages.flatMap(\.entries).map(\.size)
                 entryBytesMost = max(entryBytesMost, sizes.reduce(0, +))
-            case .sync(let round): rounds[number] = round
+            case .sync(let round):
+                rounds[number] = round
+                roundCount += 1
             case .journalFailed: journalFailures[number] += 1
             case .read(let read): node.endRead(read, read.run())
             case .remove, .expired, .changed, .answered, .event: break
@@ -125,7 +137,7 @@ final class Fleet {
 
     /// Completes the sync round that a node has begun, if any.
     func sync(_ number: Int) {
-        guard let round = takeRound(number) else { return }
+        guard !hungDisks.contains(number), let round = takeRound(number) else { return }
         turn(number) { $0.endSync(round, round.parts.map { $0.run() }) }
     }
 
@@ -142,7 +154,8 @@ final class Fleet {
                 turn(Int(message.to) - 1) { $0.receive(message) }
             }
             for number in ids.indices { sync(number) }
-            if network.isEmpty, rounds.allSatisfy({ $0 == nil }) { return }
+            let isSynced = ids.indices.allSatisfy { rounds[$0] == nil || hungDisks.contains($0) }
+            if network.isEmpty, isSynced { return }
         }
         preconditionFailure("the nodes do not come to rest")
     }
@@ -150,6 +163,17 @@ final class Fleet {
     func run(ticks: Int) {
         for _ in 0..<ticks {
             for number in ids.indices { tick(number) }
+            settle()
+        }
+    }
+
+    /// Lets time pass, and gives a turn only to the nodes that have asked for one by then.
+    func run(milliseconds: Int) {
+        for _ in 0..<milliseconds {
+            for (number, node) in nodes.enumerated() {
+                node?.now.milliseconds += 1
+                if node?.idleMilliseconds == 0 { turn(number) }
+            }
             settle()
         }
     }

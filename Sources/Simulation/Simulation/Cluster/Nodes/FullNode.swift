@@ -149,6 +149,8 @@ struct FullNode: SimulatedNode {
         node.beatTicks = setup.settings.heartbeatTicks
         node.lossTicks = 2 * setup.settings.electionTicks
         node.tickMilliseconds = Self.tickMilliseconds
+        // The node's clock advances only by whole ticks.
+        node.deferralMilliseconds = setup.seed.isMultiple(of: 2) ? Self.tickMilliseconds : 0
         node.vouchMilliseconds = setup.vouches ? Self.vouchTicks * Self.tickMilliseconds : nil
         let whole = ReplicaNode(node, journal: journal, now: time)
         whole.add(replica)
