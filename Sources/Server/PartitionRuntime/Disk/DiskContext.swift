@@ -41,6 +41,8 @@ package final class DiskContext: Sendable {
     /// Takes the events of the disk and of all partitions, on any thread.
     let observe: @Sendable (StorageEvent) -> Void
     private let refusals = Mutex(Refusals())
+    /// Whether ``refusals`` has any, so that appends otherwise need not take its lock.
+    private let hasRefusals = Atomic(false)
     private let stats = Mutex(WALStats())
     private let hasRetired = Atomic(false)
     private let hasLostDirectory = Atomic(false)
@@ -141,7 +143,8 @@ package final class DiskContext: Sendable {
 
     /// Admits a batch of `size` bytes, or returns the fault that refuses it.
     func takeSpace(_ size: Int, for claim: ReserveClaim) -> Fault? {
-        refusals.withLock { refusals in
+        guard hasRefusals.load(ordering: .acquiring) else { return nil }
+        return refusals.withLock { refusals in
             if let lost = refusals.lost { return lost }
             return refusals.budget?.take(size, for: claim)
         }
@@ -151,7 +154,14 @@ package final class DiskContext: Sendable {
     package var loss: Fault? { refusals.withLock { $0.lost } }
 
     /// Limits appends while the disk is full; `nil` accepts all of them again.
-    func setBudget(_ budget: ReserveBudget?) { refusals.withLock { $0.budget = budget } }
+    func setBudget(_ budget: ReserveBudget?) { changeRefusals { $0.budget = budget } }
+
+    private func changeRefusals(_ change: (inout Refusals) -> Void) {
+        refusals.withLock { refusals in
+            change(&refusals)
+            hasRefusals.store(refusals.lost != nil || refusals.budget != nil, ordering: .releasing)
+        }
+    }
 
     /// Whether the cluster has told this server to stop: it sends and acknowledges nothing any more.
     package var isRetired: Bool { hasRetired.load(ordering: .sequentiallyConsistent) }
@@ -159,7 +169,7 @@ package final class DiskContext: Sendable {
     /// Refuses everything until a restart, and acknowledges nothing that is under way.
     func retire(because fault: Fault) {
         hasRetired.store(true, ordering: .sequentiallyConsistent)
-        refusals.withLock { $0.lost = fault }
+        changeRefusals { $0.lost = fault }
     }
 
     /// Whether another directory was found in this one's place.
@@ -174,7 +184,7 @@ package final class DiskContext: Sendable {
             "\(directory.path) is no longer the directory that the server has opened: it was "
                 + "removed, or another volume was mounted over it",
             hint: "Restore the directory to its location, then restart the server.")
-        refusals.withLock { $0.lost = fault }
+        changeRefusals { $0.lost = fault }
         guard !hasLostDirectory.exchange(true, ordering: .sequentiallyConsistent) else {
             return fault
         }

@@ -91,7 +91,7 @@ struct Inbox {
             builderPending = pending
             builderArrived = .now
         }
-        builderTraces += Self.traces(trace)
+        if let trace, trace.isSampled { builderTraces.append(trace) }
         let before = builder.size
         let delta = builder.append(record)
         byteCount += builder.size - before

@@ -118,7 +118,9 @@ public final class Partition: Sendable {
         onLeadership = group.topic == GroupsTopic.id ? shard.hooks.leadership : nil
         inbox = Mutex(Inbox(within: shard.disk.queues))
         published = Mutex(Published())
-        limits = Mutex(AppendLimits(batchSizeMax: batchSizeMax))
+        var settings = TopicSettings()
+        settings.messageBytesMax = batchSizeMax
+        limits = Mutex(AppendLimits(settings))
     }
 
     /// `topic-number`, for messages.
@@ -136,14 +138,7 @@ public final class Partition: Sendable {
             }
         }
         let schemas = (rule(.key, settings.keySchemas), rule(.value, settings.valueSchemas))
-        limits.withLock {
-            $0 = AppendLimits(
-                batchSizeMax: settings.messageBytesMax, codec: settings.codec,
-                policy: settings.cleanupPolicy, schemas: schemas,
-                mirrorPhase: settings.mirror?.phase)
-            guard settings.timestampType == .createTime else { return }
-            $0.timestampDistanceMax = (settings.timestampBeforeMax, settings.timestampAfterMax)
-        }
+        limits.withLock { $0 = AppendLimits(settings, schemas: schemas) }
     }
 
     /// The fault for all requests to delete records, if the topic's policy forbids them.
@@ -353,18 +348,15 @@ public final class Partition: Sendable {
         var record = record
         if record.timestamp == .none { record.timestamp = disk.clock.now }
         let size = record.encodedSizeMax
-        let limits = limits.withLock { $0 }
-        if let phase = limits.mirrorPhase, let fault = refusal(in: phase) { throw fault }
-        let batchSizeMax = limits.batchSizeMax
-        guard size + BatchHeader.size <= batchSizeMax else {
-            throw Fault(
-                .batchTooLarge,
-                "the record has \(size + BatchHeader.size) bytes, the limit is \(batchSizeMax)",
-                hint: Fault.batchSizeHint)
+        // Most topics have no other limit, and a copy of all limits would slow down each call.
+        let (batchSizeMax, limitsOnlySize) = limits.withLock {
+            ($0.batchSizeMax, $0.limitsOnlySize)
         }
-        let violation = limits.rules(at: disk.clock.time).violation(in: record)
-        if let violation { throw Fault([violation]) }
-        if limits.packsRecords { return try appendAlone(record, trace) }
+        if !limitsOnlySize || size + BatchHeader.size > batchSizeMax {
+            let limits = limits.withLock { $0 }
+            try check(record, against: limits)
+            if limits.packsRecords { return try appendAlone(record, trace) }
+        }
         let (pending, mustAnnounce) = try inbox.withLock {
             inbox throws(Fault) -> (PendingRecord, Bool) in
             if let refusal = self.refusal(inbox, size: size) { throw refusal }
@@ -373,6 +365,19 @@ public final class Partition: Sendable {
         }
         if mustAnnounce { announce() }
         return pending
+    }
+
+    /// Throws unless the topic accepts a record.
+    private func check(_ record: Record, against limits: AppendLimits) throws(Fault) {
+        if let phase = limits.mirrorPhase, let fault = refusal(in: phase) { throw fault }
+        let size = record.encodedSizeMax + BatchHeader.size
+        guard size <= limits.batchSizeMax else {
+            throw Fault(
+                .batchTooLarge, "the record has \(size) bytes, the limit is \(limits.batchSizeMax)",
+                hint: Fault.batchSizeHint)
+        }
+        let violation = limits.rules(at: disk.clock.time).violation(in: record)
+        if let violation { throw Fault([violation]) }
     }
 
     /// Queues a record in a batch of its own, compressed on the calling thread.

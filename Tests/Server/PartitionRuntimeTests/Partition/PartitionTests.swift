@@ -81,6 +81,24 @@ struct PartitionTests {
         await server.close()
     }
 
+    @Test(
+        "checks a single record against each rule of its topic",
+        arguments: [
+            ("max.message.bytes", "1024"), ("cleanup.policy", "compact"),
+            ("message.timestamp.before.max.ms", "1000"),
+        ])
+    func singleRecordRules(setting: String, value: String) async throws {
+        let record = Record(
+            value: [UInt8](repeating: 1, count: 2000), timestamp: Timestamp(milliseconds: 1))
+        try await withPartition { partition, _ in
+            let offset = try await partition.append(record).offset
+            #expect(offset == .zero)
+        }
+        try await withPartition(settings: [setting: value]) { partition, _ in
+            #expect(throws: Fault.self) { try partition.append(record) }
+        }
+    }
+
     @Test("syncs many partitions in one round")
     func wideRounds() async throws {
         let disk = GatedDisk()
