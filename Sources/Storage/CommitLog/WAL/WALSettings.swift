@@ -32,5 +32,9 @@ package struct WALSettings: Sendable, Equatable {
 
     /// The most bytes that the files take.
     var size: Int { fileSize * fileCountMax }
+    /// The bytes of batches by which a record is flushed under any load.
+    ///
+    /// The rest is for the files that are being released and listed, and for flushes that are late.
+    var unflushedBytesMax: Int { max(size / 2, size - max(size / 8, 4 * fileSize)) }
     var batchSizeMax: Int { min(fileSize, 1 << 20) }
 }

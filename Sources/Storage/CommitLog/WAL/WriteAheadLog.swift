@@ -189,8 +189,8 @@ package final class WriteAheadLog {
     ) -> (WALRecord, [UInt8]) {
         let header = log.active.header
         let (position, bytes) = redo.beginRecord(of: header, sequence: sequence) {
-            let pin = WALPin(
-                sequence: sequence, time: now, batchBytes: batchBytes, store: log.active.store)
+            let start = FlushSchedule.Progress(time: now, batchBytes: batchBytes)
+            let pin = WALPin(sequence: sequence, start: start, store: log.active.store)
             pins.add(pin, of: log)
             return pin
         }
@@ -216,10 +216,11 @@ package final class WriteAheadLog {
 
     /// The time at which ``nextFlush(at:running:)`` may return a log; `nil` for none.
     package func flushTime(at now: Int64, running: Int) -> Int64? {
-        pins.flushTime(
-            at: now, running: running, batchBytes: batchBytes,
-            isUrgent: isClosing || needsRelease
-        )
+        pins.flushTime(at: progress(at: now), running: running, isUrgent: isClosing || needsRelease)
+    }
+
+    private func progress(at now: Int64) -> FlushSchedule.Progress {
+        FlushSchedule.Progress(time: now, batchBytes: batchBytes)
     }
 
     /// The log whose ticket is to begin now, so that its records are released.
@@ -227,7 +228,7 @@ package final class WriteAheadLog {
     /// - Parameter running: The number of such tickets that have not ended.
     package func nextFlush(at now: Int64, running: Int) -> Log? {
         guard let time = flushTime(at: now, running: running), time <= now,
-            let log = pins.takeFlush(at: now)
+            let log = pins.takeFlush(at: progress(at: now))
         else { return nil }
         if log.bytesSinceCheckpoint >= share.settings.scanBytesMax / UInt64(max(1, logCount)) {
             log.checkpointIsDue = true
@@ -277,8 +278,8 @@ package final class WriteAheadLog {
         stats.recordedBytes = recordedBytes
         stats.directBytes = share.writtenBytes - recordedBytes - UInt64(share.copiedBytes)
         if let oldest = pins.oldest() {
-            stats.usedBytes = batchBytes - oldest.batchBytes
-            stats.oldestMilliseconds = now - oldest.time
+            stats.usedBytes = batchBytes - oldest.start.batchBytes
+            stats.oldestMilliseconds = now - oldest.start.time
         }
         return writer.sequencer.with { sequencer in
             sequencer.shards[shard].stats = stats

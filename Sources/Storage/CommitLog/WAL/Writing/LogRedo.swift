@@ -23,14 +23,13 @@ final class WALPin {
     /// The batch of the first record.
     let sequence: UInt64
     /// The time of that batch, and the bytes of all batches before it.
-    let (time, batchBytes): (Int64, UInt64)
+    let start: FlushSchedule.Progress
     /// `nil` once the pin is released, since a removed store keeps its descriptor while it is referred to.
     private(set) var store: (any File)?
 
-    init(sequence: UInt64, time: Int64, batchBytes: UInt64, store: any File) {
+    init(sequence: UInt64, start: FlushSchedule.Progress, store: any File) {
         self.sequence = sequence
-        self.time = time
-        self.batchBytes = batchBytes
+        self.start = start
         self.store = store
     }
 

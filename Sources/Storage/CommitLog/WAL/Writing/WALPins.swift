@@ -4,8 +4,8 @@ internal import Disk
 
 /// Decides when the records of a write-ahead log are flushed to their stores, or parked.
 ///
-/// Flushes go oldest record first, evenly spaced so that all end within the flush time and before the
-/// files are half full. Beyond that, four run at a time.
+/// Flushes go oldest record first, by the ``FlushSchedule``. One runs at a time, or four if they are
+/// urgent.
 struct WALPins {
     private struct Entry {
         let pin: WALPin
@@ -20,7 +20,7 @@ struct WALPins {
     private let share: WALShare
     /// In the order of their batches; released ones are dropped as they are passed.
     private var entries: ArraySlice<Entry> = []
-    private var lastFlush = Int64.min
+    private var schedule: FlushSchedule
     private var (nextSearch, nextParking) = (Int64.min, Int64.min)
     /// Sound logs that have left with records.
     private var departed: [LogRedo] = []
@@ -29,7 +29,10 @@ struct WALPins {
     /// The number of the first failed logs that are being parked.
     private var parkingCount = 0
 
-    init(_ share: WALShare) { self.share = share }
+    init(_ share: WALShare) {
+        self.share = share
+        schedule = FlushSchedule(share.settings)
+    }
 
     mutating func add(_ pin: WALPin, of log: Log) { entries.append(Entry(pin: pin, log: log)) }
 
@@ -44,33 +47,26 @@ struct WALPins {
     // MARK: Flushing
 
     /// The time of the next flush; `nil` if none is needed, or enough are running.
-    ///
-    /// - Parameter batchBytes: The size of all batches so far.
-    mutating func flushTime(
-        at now: Int64, running: Int, batchBytes: UInt64, isUrgent: Bool
-    ) -> Int64? {
+    mutating func flushTime(at now: FlushSchedule.Progress, running: Int, isUrgent: Bool) -> Int64?
+    {
         guard let oldest = oldest() else { return nil }
-        let (used, half) = (Int64(batchBytes - oldest.batchBytes), Int64(share.settings.size / 2))
-        guard !isUrgent, used < half else {
-            return running < Self.urgentFlushesMax ? max(now, nextSearch) : nil
+        let need = schedule.need(at: now, oldest: oldest.start, pinCount: share.pinCount)
+        guard !isUrgent, case .at(let time) = need else {
+            return running < Self.urgentFlushesMax ? max(now.time, nextSearch) : nil
         }
-        guard running == 0 else { return nil }
-        let limit = share.settings.flushMilliseconds
-        // At the present rate, the time in which half of the files fill.
-        let period = min(limit, max(1, now - oldest.time) * half / max(1, used))
-        let paced = max(lastFlush, oldest.time) + period / Int64(share.pinCount + 1)
-        return max(min(paced, oldest.time + limit), nextSearch)
+        return running == 0 ? max(time, nextSearch) : nil
     }
 
     /// The log to flush now: that with the oldest record, of those that can begin a ticket.
-    mutating func takeFlush(at now: Int64) -> Log? {
-        lastFlush = now
+    mutating func takeFlush(at now: FlushSchedule.Progress) -> Log? {
+        guard let oldest = oldest() else { return nil }
+        schedule.noteFlush(at: now, oldest: oldest.start, pinCount: share.pinCount)
         for entry in entries where !entry.pin.isReleased {
             guard let log = entry.log, let redo = log.redo, !log.ticketIsOut else { continue }
             if log.needsFlush { return log }
             if log.failure != nil { noteFailure(of: redo) }
         }
-        postponeFlush(at: now)
+        postponeFlush(at: now.time)
         return nil
     }
 
