@@ -228,6 +228,25 @@ def test_a_key_whose_tombstone_was_never_copied_prevents_the_promotion(source, t
     assert set(target.read(topic).values()) == {"kept=value", "filler=x"}
 
 
+def test_a_restart_does_not_hide_that_the_source_kept_no_tombstones(source, target):
+    topic = source.topic(COMPACTED | {"delete.retention.ms": 0})
+    source.write(topic, ["gone=value", "kept=value"])
+    target.add(topic)
+    target.catch_up(source, topic)
+    target.pause(topic)
+    source.write(topic, ["gone="])
+    compact_until(source, topic, lambda: not {0, 2} & set(source.read(topic)))
+    source.configure(topic, {"delete.retention.ms": HOUR})
+    # A repeated `add` reads the new setting, while the mirror stays paused.
+    eventually(lambda: target.add(topic)
+               and target.setting(topic, "delete.retention.ms") == str(HOUR))
+    target.restart()
+    target.run("mirror", "resume", "old")
+    target.catch_up(source, topic)
+    assert "1 record only in this cluster, from offset 0" in target.refusal(
+        "mirror", "promote", topic)
+
+
 def test_a_forced_promotion_after_a_restart_skips_the_offsets_of_the_source(make_side):
     source = make_side(Cordwood)
     target = make_side(Cordwood, 3, defining(source.kafka, settings={"rate": "16KiB"}))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The rules that keep a source's settings from deleting what a mirrored topic's own settings keep.
+// The rules that keep a source's settings from deleting a mirrored topic's records, or hiding a loss.
 extension ClusterState.Topic {
     private static let limitNames = ["retention.bytes", "retention.ms"]
 
@@ -49,20 +49,41 @@ extension ClusterState.Topic {
         default: return []
         }
     }
+
+    /// The stops that must precede a change, so that the promotion compares the topic with its source.
+    ///
+    /// The mirror learns of a new `delete.retention.ms` or cleanup policy late, so a partition may
+    /// have passed a gap under the wrong value. A longer retention also hides that the lag has
+    /// exceeded the former one. No leader knows all earlier lags, so every change counts.
+    fileprivate func stopsToRecord(before action: MirrorChange.Action) -> [MirrorStop] {
+        guard case .copy(_, let copied) = action, let mirror, mirror.phase == .copying,
+            mirror.tombstoneRetention != MirroredTopic.tombstoneRetention(in: copied)
+        else { return [] }
+        // A stop that holds must stay, and prevents the promotion until an operator accepts the loss.
+        let unrecorded = (0..<partitionCount).filter { partition in
+            mirror.stop(of: partition).map { !$0.holds && !$0.awaitsComparison } ?? true
+        }
+        return unrecorded.map {
+            MirrorStop(.stale, of: UInt32($0), "a setting has changed").awaitingComparison()
+        }
+    }
 }
 
 extension ClusterState {
-    /// The events of a change of mirrors, beginning with the settings that its topic has to keep.
+    /// The events of a change of mirrors, beginning with the settings and stops that must outlast it.
     ///
-    /// A separate event keeps them, so that servers of all releases reach the same state.
+    /// Separate events keep them, so that servers of all releases reach the same state.
     package func events(for action: MirrorChange.Action, defaults: TopicDefaults) -> [ClusterEvent]
     {
         let change = MirrorChange(action: action)
         guard let topic = change.topic.flatMap({ self.topic(id: $0) }) else {
             return [.mirror(change)]
         }
+        var events = topic.stopsToRecord(before: action).map {
+            ClusterEvent(mirror: .stop(topic.id, $0))
+        }
         let kept = topic.settingsToKeep(before: action, defaults)
-        guard !kept.isEmpty else { return [.mirror(change)] }
-        return [.topic(.configure(id: topic.id, set: kept, reset: [])), .mirror(change)]
+        if !kept.isEmpty { events.append(.topic(.configure(id: topic.id, set: kept, reset: []))) }
+        return events + [.mirror(change)]
     }
 }

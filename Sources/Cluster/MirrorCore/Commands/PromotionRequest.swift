@@ -119,8 +119,8 @@ final class PromotionRequest {
                 .invalidArgument,
                 "\(topic.name) may have keys that its source has deleted, and its records were not "
                     + "compared up to the source's end",
-                hint: "Run cordwood mirror promote of this release, which compares them, once the "
-                    + "mirror has no lag.")
+                hint: "Once the mirror has no lag, run cordwood mirror promote again. It compares "
+                    + "them, unless it is of an earlier release.")
         }
     }
 

@@ -300,7 +300,7 @@ final class PartitionCopier {
         var stop = MirrorStop(
             pending.kind, of: group.partition, at: pending.offset.rawValue,
             hasOpenTransaction: attemptPosition.hasOpenTransaction, pending.reason)
-        if stop.kind == .stale, tombstones.owesRecord || tombstones.isBrief && stop.isAcceptable {
+        if stop.kind == .stale, tombstones.isBrief, stop.isAcceptable {
             stop = stop.awaitingComparison()
         }
         writeInFlight = .stopProposal(stop)
@@ -506,9 +506,6 @@ final class PartitionCopier {
         observe(attemptPosition)
         // Keep reporting an earlier failure until the queued batches have been appended.
         if queue.batches.isEmpty, !isWriting { clearFailure() }
-        guard tombstones.owesRecord else { return }
-        stopFetching(
-            .stale, "delete.retention.ms has changed, and the mirror's lag has exceeded it")
     }
 
     private func observe(_ position: MirrorPosition) {

@@ -12,9 +12,8 @@ internal import Records
 ///
 /// No reader can keep up with a *brief* retention, so time decides nothing there. The partition copies
 /// only decided transactions, and needs no markers. Before its first gap it records that it may lack
-/// tombstones, and the promotion then requires a comparison of the keys. The same record follows if the
-/// retention falls below a lag of the past, because the mirror learns of a new setting late. It also
-/// follows if the retention rises after the lag has exceeded it, which brings no tombstone back.
+/// tombstones, and the promotion then requires a comparison of the keys. A change of the retention leaves
+/// the same record, which the controller commits together with the new value.
 struct TombstoneWindow {
     /// The start of 1970, which stands in for the catch-up time of a partition that has never
     /// caught up.
@@ -27,14 +26,8 @@ struct TombstoneWindow {
 
     /// The source's `delete.retention.ms`; `nil` if it does not compact the topic.
     private(set) var retention: Int64?
-    /// Whether the partition must record that it has fetched under an outdated retention.
-    private(set) var owesRecord = false
-    /// The shortest retention that was raised since the last fetch; `nil` if none was.
-    private var formerRetention: Int64?
     /// The partition's last stop, which an operator or the mirror may have accepted.
     private var lastStop: MirrorStop?
-    /// The most milliseconds by which a fetch has been behind the source.
-    private var longestLag: Int64 = 0
     /// Tracks the last fetch up to which all copied transactions are decided.
     private var progress = CatchUpTracker()
 
@@ -58,16 +51,8 @@ struct TombstoneWindow {
     private var acceptTime: Timestamp? { lastStop?.acceptTime.map { Timestamp(rawValue: $0) } }
 
     /// Takes the source's setting and the partition's last stop from the cluster's state.
-    mutating func update(retention new: Int64?, lastStop: MirrorStop?) {
-        if let new, new < retention ?? .max, new < longestLag { owesRecord = true }
-        if let retention, retention < new ?? .max {
-            formerRetention = min(formerRetention ?? retention, retention)
-        }
-        if lastStop?.awaitsComparison == true {
-            owesRecord = false
-            formerRetention = nil
-        }
-        retention = new
+    mutating func update(retention: Int64?, lastStop: MirrorStop?) {
+        self.retention = retention
         self.lastStop = lastStop
     }
 
@@ -76,10 +61,10 @@ struct TombstoneWindow {
         // An open transaction was copied under a longer retention, and the gap may hide its marker.
         isBrief
             ? lastStop?.awaitsComparison == true && !hasOpenTransaction
-            : !isExceeded(retention, at: time, caughtUp: caughtUp)
+            : !isExceeded(at: time, caughtUp: caughtUp)
     }
 
-    private func isExceeded(_ retention: Int64?, at time: Timestamp, caughtUp: Timestamp?) -> Bool {
+    private func isExceeded(at time: Timestamp, caughtUp: Timestamp?) -> Bool {
         guard let retention else { return false }
         let since = [caughtUp, acceptTime, progress.caughtUpTime].compactMap(\.self).max()
         return time.milliseconds(since: since ?? Self.neverCaughtUpTime) > retention
@@ -87,11 +72,8 @@ struct TombstoneWindow {
 
     /// Records a fetch that was sent at a time, and has reached an offset.
     mutating func observe(fetchedEnd: Offset, at time: Timestamp, caughtUp: Timestamp?) {
-        longestLag = max(longestLag, time.milliseconds(since: caughtUp ?? Self.neverCaughtUpTime))
-        if isExceeded(formerRetention, at: time, caughtUp: caughtUp) { owesRecord = true }
-        formerRetention = nil
         let isAccepted = acceptTime.map { caughtUp ?? Self.neverCaughtUpTime < $0 } ?? false
-        guard isAccepted, !isExceeded(retention, at: time, caughtUp: caughtUp) else { return }
+        guard isAccepted, !isExceeded(at: time, caughtUp: caughtUp) else { return }
         progress.observe(sourceEnd: fetchedEnd, at: time)
     }
 

@@ -97,8 +97,9 @@ package struct SourceTopicReader {
         }
         .map { results throws(Fault) -> Bool in
             let settings = try results[0].get().values
-            return MirroredTopic(source: mirror.name, sourceID: nil, settings: settings)
-                .tombstoneRetention != nil
+            // A source that has ended its compaction still lacks the records that it has removed.
+            return MirroredTopic.tombstoneRetention(in: settings) != nil
+                || topic.mirror?.needsComparison == true
         }
         .run(then: completion)
     }

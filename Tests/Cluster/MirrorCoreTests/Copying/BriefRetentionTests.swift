@@ -69,29 +69,6 @@ struct BriefRetentionTests {
         #expect(stop.holds && !stop.isAcceptable)
     }
 
-    @Test(
-        "a retention that falls below an earlier lag requires a comparison",
-        arguments: [(Int64(20_000), true), (40_000, false)])
-    func lateSetting(retention: Int64, needsComparison: Bool) {
-        let fixture = CopierFixture(attempt + [.wait(milliseconds: 30_000)])
-        fixture.apply([.fetch([TestBatch(base: 20)]), .step(end: 22, taken: 1)])
-        fixture.retention = retention
-        fixture.apply([.resume, .fetch([])])
-        #expect((fixture.commitStop()?.awaitsComparison == true) == needsComparison)
-    }
-
-    @Test(
-        "a retention that rises after the lag has exceeded it requires a comparison",
-        arguments: [(Int64(0), true), (20_000, true), (40_000, false)])
-    func raised(from retention: Int64, needsComparison: Bool) {
-        let fixture = CopierFixture()
-        fixture.retention = retention
-        fixture.apply([.pause, .wait(milliseconds: 30_000)])
-        fixture.retention = 3_600_000
-        fixture.apply(attempt + [.fetch([TestBatch(base: 20)]), .step(end: 22, taken: 1)])
-        #expect((fixture.commitStop()?.awaitsComparison == true) == needsComparison)
-    }
-
     @Test("a retention that becomes brief ends the fetch of undecided records")
     func lowered() {
         let fixture = CopierFixture(attempt + [.beginFetch])
