@@ -61,7 +61,7 @@ struct PositionHandler {
                     next(values(of: results))
                 }
             }
-            .map { groups in MirrorPositionsCall.Response(groups: groups) }
+            .map { groups in MirrorPositionsCall.Response(groups: groups, statesUse: call.asksForUse) }
             .run(then: completion)
     }
 

@@ -238,7 +238,7 @@ final class InventoryReader {
             groupsPartition: context.groupsPartition(of: ids[0]), groups: ids,
             topics: copies.values.map(\.id).sorted())
         let server = context.coordinator(ofGroupsPartition: call.groupsPartition)
-        Steps { [context] next in context.call(server, call, then: next) }
+        Steps { [self] next in send(call, to: server, then: next) }
             .map { response throws(Fault) -> [StoredGroup] in
                 guard response.groups.count == ids.count else {
                     throw Fault(.unexpectedAnswer, "server \(server) has described other groups")
@@ -246,6 +246,21 @@ final class InventoryReader {
                 return response.groups
             }
             .run(then: completion)
+    }
+
+    /// Sends a call, and repeats it without the part that an earlier build refuses.
+    ///
+    /// The groups of such a server do not count as running here, so they can only prevent a promotion.
+    private func send(
+        _ call: MirrorPositionsCall, to server: UInt32,
+        then completion: @escaping Completion<MirrorPositionsCall.Response>
+    ) {
+        context.call(server, call) { [context] result in
+            guard result.failure?.code == .invalidArgument else { return completion(result) }
+            var plain = call
+            plain.asksForUse = false
+            context.call(server, plain, then: completion)
+        }
     }
 
     /// Completes a group's entry with its positions on both sides.

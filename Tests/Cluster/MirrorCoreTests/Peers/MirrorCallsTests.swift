@@ -73,22 +73,32 @@ struct MirrorCallsTests {
         check(EndImportsCall.Response(offsets: [7]), "00000001 0000000000000007")
     }
 
-    @Test("the calls about positions keep their wire format")
-    func positionCalls() {
-        check(
-            MirrorPositionsCall(groupsPartition: 5, groups: ["g"], topics: [id]),
-            "05 00000001 0001 67 00000001 \(idHex)")
+    private var storedGroups: [StoredGroup] {
         let position = StoredPosition(
             topic: id, partition: 3, offset: Offset(9), isHeld: true,
             origin: MirrorOrigin(Offset(4)), hasMembers: true, commitTime: Timestamp(rawValue: 6))
+        return [StoredGroup(isShare: false, positions: [position])]
+    }
+
+    @Test("the use of positions follows the fields that earlier builds read")
+    func useOfPositions() {
+        let call = MirrorPositionsCall(groupsPartition: 5, groups: [], topics: [])
+        #expect(call.encoded == GoldenPayload("05 00000000 00000000 01").bytes)
+        #expect(MirrorPositionsCall(decoding: call.encoded)?.asksForUse == true)
+        let response = MirrorPositionsCall.Response(groups: storedGroups, statesUse: true)
+        #expect(
+            response.encoded == storedGroups.encoded + GoldenPayload("01 0000000000000006").bytes)
+        #expect(MirrorPositionsCall.Response(decoding: response.encoded)?.groups == storedGroups)
+    }
+
+    @Test("the calls about positions keep their wire format")
+    func positionCalls() {
         check(
-            MirrorPositionsCall.Response(groups: [
-                StoredGroup(isShare: false, positions: [position])
-            ]),
-            """
-            00000001 01 00 00000001 \(idHex) 00000003 0000000000000009 01 01 0000000000000004 00
-            01 0000000000000006
-            """)
+            MirrorPositionsCall(groupsPartition: 5, groups: ["g"], topics: [id], asksForUse: false),
+            "05 00000001 0001 67 00000001 \(idHex)")
+        check(
+            MirrorPositionsCall.Response(groups: storedGroups, statesUse: false),
+            "00000001 01 00 00000001 \(idHex) 00000003 0000000000000009 01 01 0000000000000004 00")
         check(InheritPositionsCall(groupsPartition: 5, deleted: id), "05 \(idHex)")
     }
 
