@@ -70,6 +70,7 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case restoreBegun, restoreInterrupted, clusterRestored, restoredOutputChecked, heirRestored
     case offsetImported, mirrorMissed, mirrorDiverged, mirrorStale, mirrorOvertaken
     case mirrorPromoted, promotionForced, positionChecked, positionInherited, conflictResolved
+    case lateTrialChecked
     case segmentLost, tailLost, pageLost, manifestLost, pointLost, identityLost
     case bucketEmptied, writeDropped, lastCopyDestroyed, lossReported, lostRecordsGivenUp
     case restoreRefused, restoreHalted, restoreSkipped, recoveredWithoutBucket

@@ -17,13 +17,22 @@ final class MovingApplication {
     enum Habit: CaseIterable {
         /// Is tried against the mirror, while its production goes on at the source.
         case trialRun
+        /// Stops at the source, and is then tried against the mirror, so that no conflict shows.
+        case lateTrialRun
         /// Moves to the mirror before the promotion.
         case earlyMove
         /// Assigns itself the partition, and still commits after the group's members have left.
         case assignment
     }
 
-    private enum Place { case source, stopped, mirror }
+    private enum Place {
+        case source
+        /// The application has left the source, and waits for the import of its last offset.
+        case stopped
+        /// The group has the source's last offset here, and only a trial run uses the group.
+        case trial
+        case mirror
+    }
 
     /// The milliseconds between two commits without membership; below the promotion's quiet time.
     private static let commitInterval: Int64 = 60
@@ -67,18 +76,29 @@ final class MovingApplication {
                 position = position.map { max($0.lowerBound, offset)...$0.upperBound }
             }
         case (.stopped, _):
-            sync { [self] offset in if offset == last { place = .mirror } }
-        case (.source, _) where original.isLeft: break
-        case (.source, .earlyMove) where random.happens(percent: 40): place = .stopped
-        case (.source, .trialRun) where random.happens(percent: 30):
-            positionAtTrial = last
-            trialEnd = nil
-            commit(last + random.time(1...50), in: copy) { [self] in
-                positionAtTrial = position?.upperBound
-                trialEnd = world.timeline.now
+            sync { [self] offset in
+                if offset == last { place = habit == .earlyMove ? .mirror : .trial }
             }
-        case (.source, _):
-            commitAtSource(min(last + random.time(1...3), max(last, original.logs[0].end)))
+        case (.trial, _):
+            if trialEnd == nil, !original.isLeft { runTrial(from: last, in: copy) }
+        case (.source, _) where original.isLeft: break
+        case (.source, .earlyMove), (.source, .lateTrialRun):
+            if random.happens(percent: 40) { place = .stopped } else { consume(from: last) }
+        case (.source, .trialRun) where random.happens(percent: 30): runTrial(from: last, in: copy)
+        case (.source, _): consume(from: last)
+        }
+    }
+
+    private func consume(from last: Int64) {
+        commitAtSource(min(last + random.time(1...3), max(last, original.logs[0].end)))
+    }
+
+    private func runTrial(from last: Int64, in copy: ClusterState.Topic) {
+        positionAtTrial = last
+        trialEnd = nil
+        commit(last + random.time(1...50), in: copy) { [self] in
+            positionAtTrial = position?.upperBound
+            trialEnd = world.timeline.now
         }
     }
 
@@ -156,6 +176,7 @@ final class MovingApplication {
                 )
             }
             world.timeline.mark(.positionChecked)
+            if place == .trial, trialEnd != nil { world.timeline.mark(.lateTrialChecked) }
             if place == .mirror, copy.id != firstCopy { world.timeline.mark(.positionInherited) }
         }
     }
