@@ -177,19 +177,27 @@ def test_a_consumer_without_membership_prevents_a_promotion(source, target):
     assert target.committed(topic, topic).offset == offset
 
 
-def test_a_consumer_that_commits_rarely_prevents_a_promotion(source, target):
-    topic = mirror(source, target)
-    target.wait_for_offset(topic, topic, 2)
+def test_a_consumer_that_commits_rarely_prevents_a_promotion(source, targets):
+    topic = mirror(source, targets)
+    targets.wait_for_offset(topic, topic, 2)
     source.commit(topic, topic, 3)
-    target.wait_for_offset(topic, topic, 3)
-    # The consumer's interval must exceed the promotion's quiet time of 5 s.
-    time.sleep(8)
+    targets.wait_for_offset(topic, topic, 3)
+    # The consumer's interval must exceed the promotion's quiet time of 5 s, and two intervals
+    # must outlast an election and two promotions.
+    time.sleep(15)
     source.commit(topic, topic, 4)
-    target.wait_for_offset(topic, topic, 4)
-    refusal = target.refusal("mirror", "promote", topic)
+    targets.wait_for_offset(topic, topic, 4)
+    assert "at long intervals" in targets.refusal("mirror", "promote", topic)
+
+    former = targets.controller()
+    former.crash()
+    eventually(lambda: targets.controller() is not former, what="another controller")
+    targets.wait_for(topic, "copying")
+    targets.wait_for_offset(topic, topic, 4)
+    refusal = targets.refusal("mirror", "promote", topic)
     assert "at long intervals" in refusal
-    target.run(*shlex.split(re.search(r"cordwood (mirror sync .*'),", refusal)[1]))
-    target.run("mirror", "promote", topic)
+    targets.run(*shlex.split(re.search(r"cordwood (mirror sync .*'),", refusal)[1]))
+    targets.run("mirror", "promote", topic)
 
 
 @pytest.mark.parametrize("count", [1, 3], ids=["standalone", "cluster"])

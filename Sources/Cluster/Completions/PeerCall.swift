@@ -45,6 +45,7 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
     case mirrorPositions = 40
     case inheritPositions = 41
     case mirrorTransactions = 46
+    case commitHabits = 50
 
     /// Whether a call may go through a third server while the link to its receiver is cut.
     package var allowsDetour: Bool {
@@ -52,7 +53,8 @@ package enum PeerCallKind: UInt16, CaseIterable, Sendable {
         case .transactionSteps, .transactionStates, .shareState, .resumeShare, .deadLetters,
             .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports, .describe,
             .find, .backlog, .positions, .forecast, .archive, .audit, .redeem, .transfer, .follow,
-            .report, .clients, .mirrorPositions, .inheritPositions, .mirrorTransactions:
+            .report, .clients, .mirrorPositions, .inheritPositions, .mirrorTransactions,
+            .commitHabits:
             true
         // The controller must see the caller's own connection, over which it also sends the
         // metadata log. Its role moves to a server that reaches both ends of the link.

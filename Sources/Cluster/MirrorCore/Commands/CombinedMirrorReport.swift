@@ -16,6 +16,8 @@ struct CombinedMirrorReport {
         [RaftGroupID: (server: UInt32, progress: MirrorReport.PartitionProgress)] = [:]
     /// The problems and statistics that the controller has reported.
     private(set) var findings: [MirrorReport.MirrorFinding] = []
+    /// Whether the controller has responded; otherwise `findings` is empty.
+    private(set) var hasController = false
 
     /// Asks all servers for their reports, and leaves out the servers that fail.
     ///
@@ -35,7 +37,9 @@ struct CombinedMirrorReport {
                 where progress.term >= combined.partitions[progress.group]?.progress.term ?? .zero {
                     combined.partitions[progress.group] = (server, progress)
                 }
-                if server == controller { combined.findings = report.findings }
+                guard server == controller else { continue }
+                combined.findings = report.findings
+                combined.hasController = true
             }
             completion(.success(combined))
         }

@@ -79,7 +79,7 @@ package struct MirrorStatus: Sendable {
             case .notCopied(let topic, let reason): skipped.append((topic, reason))
             case .importAge(let milliseconds): importAge = milliseconds
             case .groupCount(let count): groupCount = count
-            case .refusedSetting, .grownAfterPromotion, .expectedCommit: break
+            case .refusedSetting, .grownAfterPromotion, .expectedCommit, .unobservedCommits: break
             }
         }
         failures = reasons.sorted()

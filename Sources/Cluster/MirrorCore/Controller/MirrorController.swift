@@ -113,10 +113,22 @@ final class MirrorController {
     /// The controller's problems and statistics for all mirrors, as status reports show them.
     var findings: [MirrorReport.MirrorFinding] {
         context.state.mirrors.flatMap { mirror in
-            findings(about: mirror).map {
+            (findings(about: mirror) + expectedCommits(in: mirror)).map {
                 MirrorReport.MirrorFinding(mirror: mirror.name, finding: $0)
             }
         }
+    }
+
+    /// Returns the commits that are expected at a mirror's source, even while the mirror is paused.
+    private func expectedCommits(in mirror: Mirror) -> [MirrorReport.Finding] {
+        guard !mirror.groups.isEmpty else { return [] }
+        let habits = context.commitHabits(of: mirror.name)
+        let findings = habits.map {
+            MirrorReport.Finding.expectedCommit(
+                group: $0.group.shortened, topic: $0.topic, milliseconds: $0.timeLeft)
+        }
+        let isComplete = !context.commitIntervals.isFull && habits.count < CommitIntervals.habitsMax
+        return isComplete ? findings : findings + [.unobservedCommits]
     }
 
     /// Returns the problems and statistics of one mirror, for status reports.
@@ -131,7 +143,6 @@ final class MirrorController {
             let last = known.offsetImporter.lastSuccess
             findings.append(.importAge(milliseconds: context.now - (last?.startTime ?? startTime)))
             findings.append(.groupCount(last?.groupCount ?? 0))
-            findings += known.offsetImporter.expectedCommits
         }
         return findings + known.topicWatcher.findings
     }

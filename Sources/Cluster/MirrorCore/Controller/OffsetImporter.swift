@@ -95,7 +95,6 @@ final class OffsetImporter {
     /// Whether the feature level is known to allow origins and share groups.
     private var tracksPositions = false
     private let shareSettings: ShareSettingsImporter
-    private var intervals = CommitIntervals()
 
     /// Creates the offset importer of a mirror.
     ///
@@ -106,14 +105,6 @@ final class OffsetImporter {
         self.context = context
         cacheResetTime = context.now
         shareSettings = ShareSettingsImporter(context)
-    }
-
-    /// The commits that are expected at the source, and that the quiet time of a promotion could miss.
-    var expectedCommits: [MirrorReport.Finding] {
-        // Frequent commits are seen once in each import, which can be a little late.
-        let polling = context.settings(of: name).offsetInterval * 3 / 2
-        return intervals.findings(
-            above: max(context.settings.promotionQuietTime, polling), at: context.now)
     }
 
     /// Imports the changed committed offsets of the mirror's consumer groups.
@@ -139,7 +130,9 @@ final class OffsetImporter {
             context.nextImportRound(in: term), patterns: call.groups, isFull: true,
             policy: call.policy)
         // An operator who names a group in `mirror sync` says that it has stopped at the source.
-        if call.topics.isEmpty { for group in call.groups { intervals.forget(group) } }
+        if call.topics.isEmpty {
+            for group in call.groups { context.commitIntervals.forget(group, of: name) }
+        }
         runImport(round, topics: call.topics, then: completion)
     }
 
@@ -239,7 +232,11 @@ final class OffsetImporter {
         let names = Set(round.topics.keys)
         source.listGroups(matching: round.patterns) { [self] listed, fault in
             round.recordFailure(fault)
-            if !round.isFull, fault == nil { intervals.forgetAll(except: Set(listed.map(\.id))) }
+            if !round.isFull, fault == nil {
+                let copied = context.topics(of: name).filter(\.isMirror).map(\.name)
+                context.commitIntervals.forgetAll(
+                    of: name, except: Set(listed.map(\.id)), in: Set(copied))
+            }
             let groups = listed.filter { $0.kind != .share || tracksPositions }
             gather(groups) { [self] (group, done: @escaping Completion<GroupOffsets>) in
                 Steps { [self] next in
@@ -262,9 +259,9 @@ final class OffsetImporter {
         _ offsets: [SourceGroupReader.FetchedOffset], of group: SourceGroupReader.Group
     ) {
         guard group.hasMembers == false, group.kind != .share else {
-            return intervals.forget(group.id)
+            return context.commitIntervals.forget(group.id, of: name)
         }
-        intervals.observe(offsets, of: group.id, at: context.now)
+        context.commitIntervals.observe(offsets, of: group.id, in: name, at: context.now)
     }
 
     private func importSettings(

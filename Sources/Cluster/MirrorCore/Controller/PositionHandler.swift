@@ -61,7 +61,9 @@ struct PositionHandler {
                     next(values(of: results))
                 }
             }
-            .map { groups in MirrorPositionsCall.Response(groups: groups, statesUse: call.asksForUse) }
+            .map { groups in
+                MirrorPositionsCall.Response(groups: groups, statesUse: call.asksForUse)
+            }
             .run(then: completion)
     }
 

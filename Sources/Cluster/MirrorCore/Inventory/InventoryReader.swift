@@ -156,11 +156,7 @@ final class InventoryReader {
             CombinedMirrorReport.read(of: namesByID.keys.sorted(), in: context, then: next)
         }
         .map { [self] report in
-            for entry in report.findings where entry.mirror == mirror.name {
-                guard case .expectedCommit(let group, let topic, let milliseconds) = entry.finding
-                else { continue }
-                expectedCommits[group, default: [:]][topic] = milliseconds
-            }
+            noteExpectedCommits(in: report)
             for (name, copy) in copies {
                 for (number, progress) in report.progress(of: copy).enumerated() {
                     let key = TopicPartition(topic: name, partition: Int32(number))
@@ -169,6 +165,28 @@ final class InventoryReader {
             }
         }
         .run(then: completion)
+    }
+
+    private func noteExpectedCommits(in report: CombinedMirrorReport) {
+        if !report.hasController, !mirror.groups.isEmpty {
+            let fault = Fault(
+                .unreachable, "the controller has not reported which groups commit at the source",
+                hint: "Try again.")
+            inventory.items.append(.unknown(.group, because: fault))
+            inventory.failure = inventory.failure ?? fault
+        }
+        for entry in report.findings where entry.mirror == mirror.name {
+            switch entry.finding {
+            case .expectedCommit(let group, let topic, let milliseconds):
+                expectedCommits[group, default: [:]][topic] = milliseconds
+            case .unobservedCommits:
+                let text =
+                    "the source has too many groups without members to watch them all, so a "
+                    + "consumer that uses assign() and commits rarely may still run there"
+                inventory.items.append(InventoryItem(kind: .group, name: "", consequence: text))
+            default: break
+            }
+        }
     }
 
     /// Reads the source's start in the partitions whose copy begins after some group's offset.

@@ -19,6 +19,8 @@ final class MirrorContext {
     let ownServer: UInt32
     /// Whether the server is a member of a cluster, rather than standalone.
     let hasPeers: Bool
+    /// The commits of groups without members, which outlast the terms of controllers.
+    var commitIntervals = CommitIntervals()
 
     /// The number of offset imports that this server has begun.
     private var importCount: UInt32 = 0
@@ -98,6 +100,14 @@ final class MirrorContext {
     func nextImportRound(in term: Term) -> UInt64 {
         importCount += 1
         return term.rawValue << 32 | UInt64(importCount)
+    }
+
+    /// The groups of a mirror's source whose commits the quiet time of a promotion could miss.
+    func commitHabits(of mirror: String) -> [CommitIntervals.Habit] {
+        // Frequent commits are seen once in each import, which can be a little late.
+        let polling = settings(of: mirror).offsetInterval * 3 / 2
+        return commitIntervals.habits(
+            of: mirror, above: max(settings.promotionQuietTime, polling), at: now)
     }
 
     /// Passes the reason why this cluster cannot track positions to `completion`; `nil` if it can.

@@ -20,7 +20,7 @@ package final class MirrorNode {
     package static let callKinds: [PeerCallKind] = [
         .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports,
         .mirrorPositions, .inheritPositions,
-        .mirrorTransactions,
+        .mirrorTransactions, .commitHabits,
     ]
 
     /// The milliseconds between two calls of ``applyClusterState()`` while the cluster's state does
@@ -41,6 +41,7 @@ package final class MirrorNode {
     private let context: MirrorContext
     /// Passes imported offsets to this server's group coordinators.
     private let importHandler: OffsetImportHandler
+    private let habitCopier: CommitHabitCopier
     private var handlers = PeerHandlers()
     /// The fetcher of each mirror, in the order of the mirrors in the cluster's state.
     private var fetchers: [(mirror: Mirror, fetcher: MirrorFetcher)] = []
@@ -58,7 +59,9 @@ package final class MirrorNode {
         context = MirrorContext(host, settings, ownServer: ownServer, hasPeers: hasPeers)
         commands = MirrorCommands(context)
         importHandler = OffsetImportHandler(context)
+        habitCopier = CommitHabitCopier(context)
         importHandler.register(in: &handlers)
+        habitCopier.register(in: &handlers)
         PositionHandler(context: context).register(in: &handlers)
         handlers.add(ProbeSourceCall.self) { [context] call, _, completion in
             context.sourceClient(call.source).readMetadata(of: [], clusterID: nil) {
@@ -152,6 +155,7 @@ package final class MirrorNode {
         let term = context.term(leading: .metadata)
         if controller?.term != term { controller = term.map { MirrorController(in: $0, context) } }
         controller?.tick(state.mirrors.map { ($0, topics[$0.name] ?? []) })
+        habitCopier.tick(state.mirrors)
         updateStats()
     }
 
@@ -198,7 +202,8 @@ package final class MirrorNode {
                 failures.append(
                     "mirror \(entry.mirror): topic \(topic) is promoted, but still grows at the source"
                 )
-            case .notCopied, .refusedSetting, .groupCount, .expectedCommit: break
+            case .notCopied, .refusedSetting, .groupCount, .expectedCommit, .unobservedCommits:
+                break
             }
         }
         next.failures = Array(Set(failures).sorted().prefix(Self.failuresMax))

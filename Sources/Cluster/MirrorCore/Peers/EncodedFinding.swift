@@ -18,7 +18,7 @@ internal import ClusterCore
 struct EncodedFinding: ByteCodable {
     private enum Kind: UInt8 {
         case failure, notCopied, refusedSetting, grownAfterPromotion, importAge, groupCount
-        case expectedCommit
+        case expectedCommit, unobservedCommits
     }
 
     private var kind: UInt8
@@ -57,6 +57,8 @@ struct EncodedFinding: ByteCodable {
             self.topic = topic
             reason = group
             number = milliseconds
+        case .unobservedCommits:
+            kind = Kind.unobservedCommits.rawValue
         }
     }
 
@@ -72,6 +74,7 @@ struct EncodedFinding: ByteCodable {
             case .importAge: .importAge(milliseconds: number)
             case .groupCount: .groupCount(Int(number))
             case .expectedCommit: .expectedCommit(group: reason, topic: topic, milliseconds: number)
+            case .unobservedCommits: .unobservedCommits
             }
         return MirrorReport.MirrorFinding(mirror: mirror, finding: finding)
     }

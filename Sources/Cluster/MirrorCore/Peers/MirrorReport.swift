@@ -88,6 +88,8 @@ struct MirrorReport: ByteCodable {
         case groupCount(Int)
         /// A group without members may commit in a topic at the source again within this time.
         case expectedCommit(group: String, topic: String, milliseconds: Int64)
+        /// The source has too many groups without members to report each expected commit.
+        case unobservedCommits
     }
 
     /// The progress of each mirrored partition that the server leads.

@@ -54,7 +54,8 @@ struct MirrorComparisonTests {
         #expect(copy?.needsComparison == false)
     }
 
-    @Test("a change leaves a stopped partition stopped, and an earlier acceptance does not cover it")
+    @Test(
+        "a change leaves a stopped partition stopped, and an earlier acceptance does not cover it")
     mutating func stoppedPartitions() {
         create(retention: 5000)
         commit(.stop(id, MirrorStop(.stale, of: 0, "accepted")))

@@ -39,16 +39,27 @@ struct MirrorCallsTests {
             "00000001 \(idHex) 00000003 0000000000000004 0005 01")
     }
 
+    @Test("the call for habits keeps its bytes, and an impossible habit is malformed")
+    func habits() {
+        var habit = CommitIntervals.Habit(group: "g", topic: "t", sum: 1, interval: 2, age: 3)
+        check(CommitHabitsCall(mirror: "m"), "0001 6d")
+        check(
+            CommitHabitsCall.Response(habits: [habit]),
+            "00000001 0001 67 0001 74 0000000000000001 0000000000000002 0000000000000003")
+        habit.interval = .max
+        #expect(CommitIntervals.Habit(decoding: habit.encoded) == nil)
+    }
+
     @Test("each kind of call about mirrors keeps its number on the wire")
     func kinds() {
         let kinds = [
             ProbeSourceCall.kind, MirrorReportCall.kind, RefreshMirrorCall.kind,
             ImportOffsetsCall.kind,
             EndImportsCall.kind, MirrorPositionsCall.kind, InheritPositionsCall.kind,
-            MirrorTransactionsCall.kind,
+            MirrorTransactionsCall.kind, CommitHabitsCall.kind,
         ]
         #expect(
-            kinds.map(\.rawValue) == [29, 30, 31, 32, 33, 40, 41, 46]
+            kinds.map(\.rawValue) == [29, 30, 31, 32, 33, 40, 41, 46, 50]
                 && kinds == MirrorNode.callKinds)
     }
 
@@ -185,6 +196,7 @@ struct MirrorCallsTests {
                 "02 0001 6d 0001 74 0001 72 0000000000000000"
             ),
             (.importAge(milliseconds: 7), "04 0001 6d 0000 0000 0000000000000007"),
+            (.unobservedCommits, "07 0001 6d 0000 0000 0000000000000000"),
             (.groupCount(8), "05 0001 6d 0000 0000 0000000000000008"),
         ])
     func wireFormat(finding: MirrorReport.Finding, hex: String) {

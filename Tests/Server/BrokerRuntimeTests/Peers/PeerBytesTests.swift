@@ -68,7 +68,7 @@ struct PeerBytesTests {
         case .shareState, .resumeShare, .deadLetters: break
         // MirrorCoreTests has these.
         case .mirrorProbe, .mirrorReport, .mirrorRefresh, .importOffsets, .endImports: break
-        case .mirrorTransactions, .mirrorPositions, .inheritPositions: break
+        case .mirrorTransactions, .mirrorPositions, .inheritPositions, .commitHabits: break
         // ControlCoreTests has the calls of the control plane.
         case .admit, .change, .report, .transfer, .follow, .remains, .restore, .committed,
             .defaults, .leaders, .stopPhase, .stopPermit, .files, .archive, .archiveStates,
