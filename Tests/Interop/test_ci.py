@@ -57,7 +57,7 @@ def test_the_gate_uses_fixed_seeds_and_ends_with_the_count(ci):
     assert status == 0
     assert lines[-1] == f"{100 + len(stages(lines)) - 1} passed, 0 failed"
     assert {"SEED=1 test gate", "SEED=1 power-cut quick", "SEED=1 chaos --minutes 1",
-            "SEED=1 hunt 30", "SEED=1 lint", "SEED=1 check-promises",
+            "SEED=1 hunt 30", "SEED=1 lint", "SEED=1 check-promises", "SEED=1 count-instructions",
             "SEED=6874610682 simulate gossip --seed 6874610682"} <= set(calls)
     assert not [call for call in calls
                 if re.search(r" (fuzz|check-model|planted-bugs build)\b", call)]

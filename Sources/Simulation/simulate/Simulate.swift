@@ -12,6 +12,8 @@ struct Simulate: ParsableCommand {
 
             Equal seeds give equal runs, in any process: a failure prints the command that repeats it.
             """,
-        subcommands: [Histories.self, Cluster.self, Servers.self, Gossip.self, Trace.self],
+        subcommands: [
+            Histories.self, Cluster.self, Servers.self, Gossip.self, Trace.self, Repeat.self,
+        ],
         defaultSubcommand: Histories.self)
 }
