@@ -45,9 +45,11 @@ package struct UnifiedLog: Sendable {
 
     // MARK: Records
 
-    /// Reads whole batches into heap memory; a read of archived batches stays within one object.
-    package func read(from offset: Offset, bytesMax: Int) throws(UnifiedLogError) -> FetchedBatches
-    {
+    /// Reads whole batches; a read of archived batches stays within one object.
+    package func read(
+        from offset: Offset, bytesMax: Int,
+        into memory: @escaping BatchMemory.Source = BatchMemory.heap
+    ) throws(UnifiedLogError) -> FetchedBatches {
         var next = offset
         while snapshot.isArchived(next) {
             let row = try row(of: next)
@@ -55,7 +57,8 @@ package struct UnifiedLog: Sendable {
                 if bytesMax >= Self.sequentialSize { prefetch(after: next, in: row, file) }
                 // Do not verify the batches' checksums: the object's block checksums have already
                 // verified these bytes.
-                return try part.read(from: next, bytesMax: bytesMax, verifying: false).batches
+                return try part.read(from: next, bytesMax: bytesMax, verifying: false, into: memory)
+                    .batches
             }
             // Go on to the next object if compaction or an accepted data loss has left no records
             // here.
@@ -63,7 +66,7 @@ package struct UnifiedLog: Sendable {
             next = found.nextOffset
         }
         return try onDisk { () throws(LogError) in
-            try snapshot.read(from: next, bytesMax: bytesMax, verifying: true).batches
+            try snapshot.read(from: next, bytesMax: bytesMax, verifying: true, into: memory).batches
         }
     }
 

@@ -8,6 +8,7 @@ internal import KafkaProtocol
 internal import Meters
 internal import NIOCore
 internal import Records
+internal import TransactionCore
 
 /// One fetch request: reads records, and waits for more if the client asks for a minimum.
 ///
@@ -38,6 +39,7 @@ final class FetchCall {
     let bytesMin: Int
     let bytesMax: Int
     let connection: KafkaConnection
+    private let reader: SharedReads.Reader
     private var scope: RequestScope
     /// The servers in the client's rack; `nil` if it names none.
     let nearby: NearbyReplicas?
@@ -65,6 +67,7 @@ final class FetchCall {
         version = context.apiVersion
         scope = context.scope
         self.connection = connection
+        reader = connection.handlers.sharedReads.reader(connection.identity.id)
         self.session = session
         isIncremental = request.sessionEpoch > 0
         isolation = Isolation(level: request.isolationLevel)
@@ -146,7 +149,7 @@ final class FetchCall {
         do throws(Fault) {
             return try session.rows[index].partition?.readStored(
                 from: Offset(item.offset), bytesMax: min(item.bytesMax, left), isolation: isolation,
-                mayBlock: false, into: source)
+                mayBlock: false, into: source, as: reader)
         } catch {
             // The reader thread repeats the read and reports the error.
             return nil
@@ -156,7 +159,7 @@ final class FetchCall {
     /// Takes records that were read from the bucket; the session hears of those that are not here yet.
     ///
     /// So all such partitions are read together, and no local records wait for them.
-    private func takeArchived(_ index: Int, left: Int, into source: BatchMemory.Source)
+    private func takeArchived(_ index: Int, left: Int, into source: @escaping BatchMemory.Source)
         -> FetchedBatches?
     {
         let item = session.rows[index].item
@@ -178,8 +181,9 @@ final class FetchCall {
         let (loop, connection, id) = (answer.loop, answer.connection, answer.id)
         let source = memory.claiming(
             SocketMemory.source(reusing: self.connection.handlers.readBuffers))
-        let isQueued = asked.first?.partition?.onReaderThread {
-            let read = Self.read(asked, into: source, of: memory, left: left, isFirst: isFirst)
+        let isQueued = asked.first?.partition?.onReaderThread { [reader] in
+            let read = Self.read(
+                asked, as: reader, into: source, of: memory, left: left, isFirst: isFirst)
             loop.execute { connection.value.fetches[id]?.take(read, at: positions) }
         }
         guard isQueued == true else {
@@ -189,7 +193,8 @@ final class FetchCall {
     }
 
     private static func read(
-        _ rows: [FetchRow], into source: @escaping BatchMemory.Source, of memory: Reservation,
+        _ rows: [FetchRow], as reader: SharedReads.Reader,
+        into source: @escaping BatchMemory.Source, of memory: Reservation,
         left: Int, isFirst: Bool
     )
         -> [FetchRow]
@@ -207,7 +212,7 @@ final class FetchCall {
             do throws(Fault) {
                 let found = try partition.readStored(
                     from: Offset(item.offset), bytesMax: min(item.bytesMax, left),
-                    isolation: rows[number].isolation, mayBlock: true, into: source)
+                    isolation: rows[number].isolation, mayBlock: true, into: source, as: reader)
                 guard let found else { continue }
                 rows[number].take(found, in: memory, left: &left, isFirst: isFirst)
                 isFirst = isFirst && found.isEmpty

@@ -58,13 +58,17 @@ public final class KafkaListener: Sendable {
         let memory = broker.memory
         memory.kafkaRequests = budget
         let readBuffers = handlers.current.withLock { $0.readBuffers }
+        let sharedReads = handlers.current.withLock { $0.sharedReads }
         let keptAway = KeptAwayClients()
         var loops: [Loop] = []
         for loop in group.makeIterator() {
             loops.append(
                 try await loop.submit {
                     let registry = ConnectionRegistry(keptAway: keptAway) { broker.reachesCluster }
-                    registry.begin(on: loop, logger: logger) { readBuffers.trim() }
+                    registry.begin(on: loop, logger: logger) {
+                        sharedReads.trim()
+                        readBuffers.trim()
+                    }
                     return Loop(loop: loop, registry: NIOLoopBound(registry, eventLoop: loop))
                 }.get())
         }

@@ -27,6 +27,7 @@ public struct RequestHandlers: Sendable {
     let passwords = PasswordCheck()
     let requests: RequestWatch
     let readBuffers: ReadBufferPool
+    let sharedReads: SharedReads
     /// The times that answers to producers take.
     let produceAnswers: DurationMeter
 
@@ -44,6 +45,7 @@ public struct RequestHandlers: Sendable {
         refusals = RefusalLog(logger)
         requests = broker.requests
         readBuffers = ReadBufferPool(in: broker.memory.responses)
+        sharedReads = SharedReads(in: broker.memory.responses)
         produceAnswers = broker.meters.stages.answer
     }
 

@@ -16,11 +16,12 @@ extension Partition {
         published.withLock { offset < $0.localStart && $0.bounds?.contains(offset) == true }
     }
 
-    /// Returns archived batches if they have been read; otherwise has them read, and tells a queue then.
+    /// Returns archived batches if they are in memory; otherwise has them read, and tells a queue then.
     ///
     /// Never blocks.
     package func takeArchived(
-        from offset: Offset, bytesMax: Int, isolation: Isolation, into memory: BatchMemory.Source,
+        from offset: Offset, bytesMax: Int, isolation: Isolation,
+        into memory: @escaping BatchMemory.Source,
         orTell queue: ChangeQueue, slot: Int
     ) throws(Fault) -> FetchedBatches? {
         try takeArchived(from: offset, bytesMax: bytesMax, isolation: isolation, into: memory) {
@@ -30,7 +31,8 @@ extension Partition {
 
     /// Like ``takeArchived(from:bytesMax:isolation:into:orTell:slot:)``, with a callback on any thread.
     package func takeArchived(
-        from offset: Offset, bytesMax: Int, isolation: Isolation, into memory: BatchMemory.Source,
+        from offset: Offset, bytesMax: Int, isolation: Isolation,
+        into memory: @escaping BatchMemory.Source,
         orCall wake: @escaping @Sendable () -> Void
     ) throws(Fault) -> FetchedBatches? {
         let snapshot = try snapshot()
@@ -39,6 +41,15 @@ extension Partition {
         }
         let size = min(bytesMax, RemoteFetches.bytesMax)
         let key = RemoteFetches.Key(group: group, offset: offset)
+        // Blocks that were loaded ahead need no thread. But a read that has begun must be taken, since
+        // its result keeps its room until then. After an error, a thread repeats the read.
+        if snapshot.isArchived(offset), !remote.fetches.contains(key),
+            let found = try? UnifiedLog(snapshot, of: LogID(group), from: remote.cache.loaded)
+                .read(from: offset, bytesMax: size, into: memory)
+        {
+            noteArchiveRead(from: offset)
+            return found.limited(from: offset, bytesMax: size, to: snapshot.limited(to: isolation))
+        }
         // A read takes some more memory than it returns.
         let result = remote.fetches.take(key, size: size + (16 << 10), waking: wake) {
             Result { () throws(Fault) in
@@ -68,16 +79,19 @@ extension Partition {
         do throws(UnifiedLogError) {
             let found = try UnifiedLog(snapshot, of: LogID(group), from: disk.remote?.cache)
                 .read(from: offset, bytesMax: bytesMax)
-            disk.remote?.noteRead(failure: nil)
-            published.withLock { published in
-                guard published.remoteDamage?.offsets.contains(offset.rawValue) == true else {
-                    return
-                }
-                published.remoteDamage = nil
-            }
+            noteArchiveRead(from: offset)
             return found
         } catch {
             throw readFault(for: error)
+        }
+    }
+
+    /// Withdraws the reports of earlier failures, after a read has succeeded.
+    private func noteArchiveRead(from offset: Offset) {
+        disk.remote?.noteRead(failure: nil)
+        published.withLock { published in
+            guard published.remoteDamage?.offsets.contains(offset.rawValue) == true else { return }
+            published.remoteDamage = nil
         }
     }
 

@@ -48,12 +48,28 @@ extension Partition {
     /// Reads like ``read(from:bytesMax:mayBlock:into:)``, with markers and aborted batches.
     ///
     /// Returns `nil` for archived records even if it may block.
+    ///
+    /// - Parameter reader: Shares large reads with other readers, whose memory it may then get.
     package func readStored(
         from offset: Offset, bytesMax: Int, isolation: Isolation, mayBlock: Bool,
-        into memory: @escaping BatchMemory.Source = BatchMemory.heap
+        into memory: @escaping BatchMemory.Source = BatchMemory.heap,
+        as reader: SharedReads.Reader? = nil
     ) throws(Fault) -> FetchedBatches? {
         let snapshot = try snapshot().limited(to: isolation)
         guard !snapshot.isArchived(offset) else { return nil }
+        func fromStore() throws(Fault) -> FetchedBatches? {
+            try read(snapshot, from: offset, bytesMax: bytesMax, mayBlock: mayBlock, into: memory)
+        }
+        guard let reader else { return try fromStore() }
+        return try reader.read(
+            from: offset, bytesMax: bytesMax, in: group, of: snapshot, fromStore: fromStore)
+    }
+
+    /// Reads from a snapshot; `nil` if the call would have to wait for the disk and may not block.
+    private func read(
+        _ snapshot: LogSnapshot, from offset: Offset, bytesMax: Int, mayBlock: Bool,
+        into memory: @escaping BatchMemory.Source
+    ) throws(Fault) -> FetchedBatches? {
         // At the end of the log there is nothing to wait for.
         if mayBlock || (snapshot.highWatermark...snapshot.uncommittedEnd).contains(offset) {
             return try read(snapshot, from: offset, bytesMax: bytesMax, into: memory)

@@ -213,3 +213,43 @@ final class ObjectCache: ObjectSource {
         if !loaders.submit(job) { job() }
     }
 }
+
+// MARK: - Reading without waiting
+
+extension ObjectCache {
+    /// A view of a cache for threads that may not block: a part that is not in memory is an error.
+    ///
+    /// It loads ahead like the cache itself.
+    struct Loaded: ObjectSource {
+        fileprivate let cache: ObjectCache
+
+        func block(_ part: ObjectPart) throws(BucketError) -> [UInt8] {
+            try cache.loadedValue(part)
+        }
+
+        func metadata<Value: ObjectMetadata>(_ part: ObjectPart) throws(BucketError) -> Value {
+            try cache.loadedValue(part)
+        }
+
+        func prefetchBlockCount(in key: String) -> Int { cache.prefetchBlockCount(in: key) }
+        func prefetch(blocks: [ObjectPart]) { cache.prefetch(blocks: blocks) }
+
+        func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value? {
+            cache.prefetch(metadata: part)
+        }
+    }
+
+    var loaded: Loaded { Loaded(cache: self) }
+
+    private func loadedValue<Value>(_ part: ObjectPart) throws(BucketError) -> Value {
+        let ended = state.withLock { state -> Load? in
+            guard let entry = state.entries[part], entry.use != nil else { return nil }
+            state.use(part)
+            return entry.load
+        }
+        guard let value = try ended?.wait() as? Value else {
+            throw BucketError(.unavailable, "the part is not in memory")
+        }
+        return value
+    }
+}

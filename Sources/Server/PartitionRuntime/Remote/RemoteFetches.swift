@@ -64,6 +64,9 @@ final class RemoteFetches: Sendable {
     var usedBytes: Int { state.withLock { $0.size } }
     var hasQueue: Bool { state.withLock { !$0.queued.isEmpty } }
 
+    /// Whether a read is queued or running, or has a result.
+    func contains(_ key: Key) -> Bool { state.withLock { $0.fetches[key] != nil } }
+
     /// Returns the result of a read if it is there; otherwise has it read, and calls back when to ask again.
     func take(_ key: Key, size: Int, waking wake: @escaping Wake, read: @escaping Read)
         -> Result<FetchedBatches, Fault>?

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 public import Records
 
 /// Memory that batches are read into; callers can supply their own.
@@ -91,8 +92,8 @@ public final class FetchedBatches: @unchecked Sendable {
 
     /// Some of the batches, in the same memory.
     package func keeping(_ kept: [Range<Int>]) -> FetchedBatches {
-        unsafe FetchedBatches(
-            memory: BatchMemory(memory.bytes, keptBy: self), slices: kept, nextOffset: nextOffset,
+        FetchedBatches(
+            memory: sharedMemory, slices: kept, nextOffset: nextOffset,
             logStartOffset: logStartOffset, highWatermark: highWatermark,
             uncommittedEnd: uncommittedEnd, aborted: aborted)
     }
@@ -118,28 +119,51 @@ public final class FetchedBatches: @unchecked Sendable {
             highWatermark: highWatermark, uncommittedEnd: uncommittedEnd, aborted: aborted)
     }
 
-    /// The leading batches as the result of a read from another snapshot, in the caller's memory.
+    /// The batches from an offset on as the result of a read from another snapshot, in the same memory.
+    ///
+    /// - Parameter aborted: The aborted transactions of that read.
+    func part(from offset: Offset, bytesMax: Int, of snapshot: LogSnapshot, aborted: AbortedRanges)
+        -> FetchedBatches
+    {
+        let start = slices.partitionPoint { header($0).endOffset <= offset }
+        let end = slices.partitionPoint { header($0).endOffset <= snapshot.highWatermark }
+        var kept: [Range<Int>] = []
+        var size = 0
+        for slice in slices[start..<max(start, end)] {
+            size += slice.count
+            guard kept.isEmpty || size <= bytesMax else { break }
+            kept.append(slice)
+        }
+        return FetchedBatches(
+            memory: sharedMemory, slices: kept,
+            nextOffset: kept.last.map { header($0).endOffset } ?? (isEmpty ? nextOffset : offset),
+            logStartOffset: snapshot.logStartOffset, highWatermark: snapshot.highWatermark,
+            uncommittedEnd: snapshot.uncommittedEnd, aborted: aborted)
+    }
+
+    /// Archived batches as the result of a read from a snapshot of their log, in the same memory.
+    package func limited(from offset: Offset, bytesMax: Int, to snapshot: LogSnapshot)
+        -> FetchedBatches
+    {
+        // Only the object knows the aborted transactions of evicted records.
+        part(from: offset, bytesMax: bytesMax, of: snapshot, aborted: aborted)
+    }
+
+    /// Like ``limited(from:bytesMax:to:)``, in the caller's memory.
     ///
     /// - Returns: No batches if the source has no memory.
     package func copied(
         from offset: Offset, bytesMax: Int, of snapshot: LogSnapshot,
         into source: BatchMemory.Source
     ) -> FetchedBatches {
-        var (kept, size) = (ArraySlice<Range<Int>>(), 0)
-        for (number, slice) in slices.enumerated() {
-            guard header(slice).endOffset <= snapshot.highWatermark,
-                kept.isEmpty || size + slice.count <= bytesMax
-            else { break }
-            (kept, size) = (slices[...number], size + slice.count)
-        }
-        let copy = kept.isEmpty ? BatchMemory.refused : source(size)
-        guard let last = kept.last, unsafe copy.bytes.count >= size else {
-            return FetchedBatches(
-                memory: copy, slices: [], nextOffset: slices.isEmpty ? nextOffset : offset,
-                of: snapshot)
+        let kept = limited(from: offset, bytesMax: bytesMax, to: snapshot)
+        guard !kept.isEmpty else { return snapshot.nothing(at: kept.nextOffset) }
+        let copy = source(kept.byteCount)
+        guard unsafe copy.bytes.count >= kept.byteCount else {
+            return FetchedBatches(memory: copy, slices: [], nextOffset: offset, of: snapshot)
         }
         var end = 0
-        let positions = kept.map { slice in
+        let positions = kept.slices.map { slice in
             let index = end..<(end + slice.count)
             unsafe UnsafeMutableRawBufferPointer(rebasing: copy.bytes[index])
                 .copyMemory(from: UnsafeRawBufferPointer(rebasing: memory.bytes[slice]))
@@ -147,10 +171,18 @@ public final class FetchedBatches: @unchecked Sendable {
             return index
         }
         return FetchedBatches(
-            memory: copy, slices: positions, nextOffset: header(last).endOffset,
+            memory: copy, slices: positions, nextOffset: kept.nextOffset,
             logStartOffset: snapshot.logStartOffset, highWatermark: snapshot.highWatermark,
             uncommittedEnd: snapshot.uncommittedEnd, aborted: aborted)
     }
+
+    /// The memory with its owner and its claim, for another object that keeps it alive.
+    private var sharedMemory: BatchMemory {
+        memory.owner == nil ? unsafe BatchMemory(memory.bytes, keptBy: self) : memory
+    }
+
+    /// The size of the memory in bytes, which also holds frame headers and unused bytes.
+    package var memorySize: Int { unsafe memory.bytes.count }
 
     /// The header of the batch in one of the ``slices``.
     package func header(_ slice: Range<Int>) -> BatchHeader {

@@ -100,6 +100,17 @@ final class RemoteReadsTests: Sendable {
         #expect(getCount == 1)
     }
 
+    @Test("that may not wait get only the parts that are in memory") func withoutWaiting() throws {
+        let cache = ObjectCache(bucket, capacity: 16 << 20, loaders: pool, clock: .system) { false }
+        #expect(throws: BucketError.self) { try cache.loaded.block(part("a")) }
+        cache.loaded.prefetch(blocks: [part("a")])
+        #expect(throws: BucketError.self) { try cache.loaded.block(part("a")) }
+        bucket.gate.close()
+        pool.close()
+        #expect(try cache.loaded.block(part("a")) == UniformBucket.bytes)
+        #expect(getCount == 1)
+    }
+
     @Test("outlive their fetches, and wake all that have asked") func outliving() throws {
         let wakeCount = Atomic(0)
         for _ in 0..<3 { #expect(take(0) { wakeCount.add(1, ordering: .relaxed) } == nil) }
