@@ -407,5 +407,5 @@ def test_the_guide(binary, tmp_path):
     page = (ROOT / "docs/guides/schemas.md").read_text()
     with Reader(page, binary, tmp_path, isolated=True) as reader:
         reader.finish()
-        shown = reader.run("curl -s '127.0.0.1:8480/api/v1/topics/orders/records?decode=true'")
+        shown = reader.run("curl -s '127.0.0.1:8480/api/v1/topics/crates/records?decode=true'")
         assert json.loads(json.loads(shown)["decoded"][0]["value"]["json"])["item"] == "axe"
