@@ -32,6 +32,11 @@ SCHEMA_JARS = re.compile(
 # Confluent's Protobuf serializer, which also needs those.
 PROTOBUF_JARS = re.compile(
     r"(kafka-protobuf|protobuf-java|wire|kotlin-stdlib|okio|proto-google-common|gson)[-.].*jar")
+# Plugins of Kafka Connect. The converter also needs the jars of the Avro serializer.
+DEBEZIUM_JARS = re.compile(
+    r"(debezium-(api|config|connect-plugins|connector-(common|postgres)|openlineage-api|util)"
+    r"|postgresql|sketches-java|protobuf-java)-\d.*jar")
+CONVERTER_JARS = re.compile(rf"kafka-connect-avro-.*jar|{SCHEMA_JARS.pattern}")
 
 
 def python_with(name: str) -> pathlib.Path:
@@ -81,6 +86,14 @@ def protobuf_classpath() -> str:
 
     jars = installed("kafka-jars", install, directory="protobuf-classes")
     return f"{jars}/*:{jars}"
+
+
+def connect_plugins() -> pathlib.Path:
+    def install(requirements: pathlib.Path, target: pathlib.Path) -> None:
+        unpack(requirements, target,
+               {DEBEZIUM_JARS: target / "debezium", CONVERTER_JARS: target / "avro-converter"})
+
+    return installed("kafka-jars", install, directory="connect-plugins")
 
 
 def unpack(requirements: pathlib.Path, target: pathlib.Path,
