@@ -183,3 +183,13 @@ class Reader:
         with open(self.home / step.file.removeprefix("~/"), "a") as file:
             file.write(step.text)
         return ""
+
+
+def follow_the_tutorial(reader: Reader) -> None:
+    """Takes all steps of docs/start.md, and stops its first server where the text says so."""
+    reader.follow('"age": "old"')
+    reader.kill("cordwood dev")
+    reader.follow("kill -9")
+    # Otherwise the shell reports the kill in the output of a later command.
+    reader.attempt("wait $(cat tutorial-1.pid)")
+    reader.finish()

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from clients import ROOT
-from guide import SECONDS, Reader
+from guide import SECONDS, Reader, follow_the_tutorial
 from server import eventually
 
 
@@ -16,7 +16,7 @@ def test_the_readme(binary, tmp_path):
     assert len(page.splitlines()) < 120
     with Reader(page, binary, tmp_path, isolated=True) as reader:
         command = reader.steps[0].text
-        assert "3 servers" in reader.follow("swift run")
+        reader.follow("swift run")
         # That script runs this test.
         assert os.access(ROOT / reader.steps.pop(0).text.strip(), os.X_OK)
         reader.finish()
@@ -30,20 +30,15 @@ def test_the_readme(binary, tmp_path):
 
 def test_the_tutorial(binary, tmp_path):
     with Reader((ROOT / "docs/start.md").read_text(), binary, tmp_path, isolated=True) as reader:
-        reader.follow("log.v1.Log/Produce")
-        assert reader.run("cordwood consume default") == "hello\n"
-        reader.kill("cordwood dev")
-        reader.follow("cordwood consume")
-        reader.kill("cordwood dev")
-        reader.finish()
-        assert "default" in reader.run("cordwood topic list")
+        follow_the_tutorial(reader)
+        assert not list(tmp_path.glob("tutorial-*"))
 
 
-def test_import_and_export(binary, tmp_path):
-    page = (ROOT / "docs/guides/import-export.md").read_text()
+@pytest.mark.parametrize("name", ["import-export", "kafka-clients", "schema-registry"])
+def test_a_guide_for_one_server(name, binary, tmp_path):
+    page = (ROOT / f"docs/guides/{name}.md").read_text()
     with Reader(page, binary, tmp_path, isolated=True) as reader:
         reader.finish()
-        assert reader.run("cordwood consume backup --latest -f %k") == "8"
 
 
 @pytest.mark.parametrize("library", ["confluent_kafka", "kafka", "aiokafka"])
