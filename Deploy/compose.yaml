@@ -13,7 +13,7 @@ name: cordwood
 
 # No server is healthy before all three have started, so depends_on would wait forever.
 x-server: &server
-  image: cordwood:0.1.0
+  image: cordwood:0.5.0
   restart: unless-stopped
   read_only: true
   stop_grace_period: 30s
