@@ -171,7 +171,11 @@ def test_errors_are_explained(cordwood):
 
 
 def test_the_version_is_told(cordwood):
-    assert lines(cordwood("version"))
+    told = json.loads(cordwood("version", "--json").stdout)
+    assert cordwood("--version").stdout.decode() == told["version"] + "\n"
+    assert cordwood("version").stdout.decode() == (
+        f"cordwood {told['version']} (commit {told['commit'] or 'unknown'}, "
+        f"feature level {told['feature_level']})\n")
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])

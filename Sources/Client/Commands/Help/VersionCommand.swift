@@ -6,8 +6,15 @@ internal import Bytes
 /// `cordwood version`.
 package struct VersionCommand: Verb {
     package static let configuration = CommandConfiguration(
-        commandName: "version", abstract: "Print the version.",
-        discussion: examples("cordwood version", "cordwood version --json"))
+        commandName: "version", abstract: "Print the version, the commit and the feature level.",
+        discussion: examples(
+            "cordwood version", "cordwood version --json",
+            """
+            The feature level is the highest that this program supports; `cordwood cluster status` \
+            shows the level of a cluster. The commit ends in -dirty if the sources had uncommitted \
+            changes. It is unknown unless scripts/package or scripts/build made the program in a \
+            git checkout. `cordwood --version` prints only the version number.
+            """))
 
     @Flag(help: "Print JSON, including the supported protocols.")
     var json = false
@@ -15,11 +22,26 @@ package struct VersionCommand: Verb {
     package init() {}
 
     package func perform(in session: Session) async throws {
-        guard json else { return try await session.output.write("cordwood \(Version.number)\n") }
-        let object = JSON.object([
+        let commit = Version.commit
+        let text = json ? Self.object(commit: commit).text : Self.line(commit: commit)
+        try await session.output.write(text + "\n")
+    }
+
+    /// The output for people: one line, whose second word scripts read as the version number.
+    static func line(commit: String?) -> String {
+        """
+        cordwood \(Version.number) (commit \(commit ?? "unknown"), \
+        feature level \(Version.featureLevel))
+        """
+    }
+
+    /// The output for programs.
+    static func object(commit: String?) -> JSON {
+        .object([
             .init("version", .string(Version.number)),
             .init("protocols", .array(Version.protocols.map(JSON.string))),
+            .init("commit", commit.map(JSON.string) ?? .null),
+            .init("feature_level", .number(Int64(Version.featureLevel))),
         ])
-        try await session.output.write(object.text + "\n")
     }
 }

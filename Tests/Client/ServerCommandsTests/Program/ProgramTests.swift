@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import Bytes
 import Faults
 import Foundation
 import Testing
@@ -13,13 +14,28 @@ struct ProgramTests {
     func version() async throws {
         let plain = CapturedSession()
         #expect(await plain.run("version") == .success)
-        #expect(plain.output == "cordwood \(Version.number)\n")
+        #expect(plain.output == VersionCommand.line(commit: Version.commit) + "\n")
         #expect(plain.console.isEmpty)
 
         let json = CapturedSession()
         #expect(await json.run("version", "--json") == .success)
         let object = try #require(try json.json() as? [String: Any])
         #expect(object["version"] as? String == Version.number)
+        #expect(object["feature_level"] as? Int == Int(Version.featureLevel))
+    }
+
+    @Test("version names the commit after the number, or says that it is unknown")
+    func commit() {
+        let level = "feature level \(Version.featureLevel)"
+        #expect(
+            VersionCommand.line(commit: "0123abcdef")
+                == "cordwood \(Version.number) (commit 0123abcdef, \(level))")
+        #expect(
+            VersionCommand.line(commit: nil)
+                == "cordwood \(Version.number) (commit unknown, \(level))")
+        #expect(
+            VersionCommand.object(commit: "0123abcdef").text.contains(#""commit":"0123abcdef""#))
+        #expect(VersionCommand.object(commit: nil).text.contains(#""commit":null"#))
     }
 
     @Test("a command that does not exist is refused with the nearest one")
