@@ -12,19 +12,33 @@ from machine import ROOT, Machine
 
 
 @pytest.fixture(scope="session")
-def packages(tmp_path_factory):
-    """The built packages by kind."""
-    if os.geteuid() != 0:
-        pytest.skip("only root can start machines")
-    folder = tmp_path_factory.mktemp("packages")
-    binary = os.environ.get("CORDWOOD_BIN")
+def build_packages(tmp_path_factory):
+    """Builds packages of the given kinds into a new folder, and returns the folder."""
+    binary, folders = os.environ.get("CORDWOOD_BIN"), []
     # Compressing for size would take longer than the tests.
     quickly = {"DPKG_DEB_COMPRESSOR_TYPE": "gzip", "DPKG_DEB_COMPRESSOR_LEVEL": "1"}
-    subprocess.run([ROOT / "scripts/package", "--output", folder,
-                    *(["--binary", binary] if binary else [])], env=os.environ | quickly, check=True)
-    yield {"deb": next(folder.glob("*.deb")), "image": next(folder.glob("*-image-*")),
-           "tar": next(folder.glob("*-linux-*"))}
-    shutil.rmtree(folder)
+
+    def build(*kinds):
+        folders.append(tmp_path_factory.mktemp("packages"))
+        subprocess.run([ROOT / "scripts/package", "--output", folders[-1],
+                        *(["--binary", binary] if binary else []), *kinds],
+                       env=os.environ | quickly, check=True)
+        return folders[-1]
+
+    yield build
+    for folder in folders:
+        shutil.rmtree(folder)
+
+
+@pytest.fixture(scope="session")
+def packages(build_packages):
+    """The packages for machines, by kind."""
+    if os.geteuid() != 0:
+        pytest.skip("only root can start machines")
+    subprocess.run([ROOT / "scripts/install-tools", "packages"], check=True)
+    folder = build_packages("deb", "tar", "image")
+    return {"deb": next(folder.glob("*.deb")), "image": next(folder.glob("*-image-*")),
+            "tar": next(folder.glob("*-linux-*"))}
 
 
 @pytest.fixture
