@@ -13,6 +13,7 @@ UNUSED_IMPORT = "import os\n"
 WRONG_PYTHON_TYPE = '#!/usr/bin/env python3\ncount: int = "1"\n'
 UNDEFINED = "export const count = missing;\n"
 WRONG_JAVASCRIPT_TYPE = "export const count = (1).length;\n"
+WORKFLOW_WITHOUT_JOBS = {".github/workflows/new.yml": "on: push\n"}
 
 
 @pytest.fixture
@@ -24,7 +25,7 @@ def lint(tmp_path):
 
     def run(files, exempt=()):
         for name, text in files.items():
-            (tmp_path / name).parent.mkdir(exist_ok=True)
+            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
             (tmp_path / name).write_text(text)
         (tmp_path / "scripts/linting/exempt.txt").write_text("\n".join(["scripts/lint", *exempt]))
         return subprocess.run([tmp_path / "scripts/lint"], capture_output=True, text=True)
@@ -49,7 +50,20 @@ def test_exempt_files_are_skipped_and_tests_are_not_type_checked(lint):
     new = {"Tests/new.py": WRONG_PYTHON_TYPE, "Tests/new.js": WRONG_JAVASCRIPT_TYPE,
            "Sources/new.js": 'export { count } from "./old.js";\n'}
     result = lint(old | new, exempt=old)
-    assert result.stdout == "lint: 0 shell, 1 python, 2 javascript files passed\n", result.stderr
+    assert result.stdout == (
+        "lint: 0 shell, 1 python, 2 javascript, 0 workflow files passed\n"), result.stderr
+
+
+@pytest.mark.skipif(not (ROOT / ".tools/actionlint/bin").exists(), reason="actionlint is missing")
+def test_actionlint_fails_on_a_wrong_workflow(lint, tmp_path):
+    (tmp_path / ".tools").symlink_to(ROOT / ".tools")
+    result = lint(WORKFLOW_WITHOUT_JOBS)
+    assert result.returncode == 1 and '"jobs" section is missing' in result.stderr
+
+
+def test_workflows_are_reported_as_skipped_without_actionlint(lint):
+    result = lint(WORKFLOW_WITHOUT_JOBS)
+    assert result.returncode == 0 and "workflows skipped without actionlint" in result.stdout
 
 
 def test_an_exemption_for_a_missing_file_fails(lint):
