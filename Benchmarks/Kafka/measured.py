@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The tests' servers and clusters, on temporary directories and with what benchmarks measure."""
 
+import contextlib
+import glob
 import pathlib
 import shutil
 import sys
@@ -36,6 +38,15 @@ class MeasuredServer(Server):
     def process_ids(self) -> list[int]:
         assert self.process
         return [self.process.pid]
+
+    def stored_bytes(self) -> int:
+        """The size of the stores of all partitions."""
+        total = 0
+        # Unlike Path.glob, this function passes over a folder that vanishes.
+        for name in glob.glob("partitions/*/*.store", root_dir=self.data):
+            with contextlib.suppress(FileNotFoundError):
+                total += (self.data / name).stat().st_size
+        return total
 
     def resident_mib(self) -> float:
         """Memory that is resident and no mapped file."""
