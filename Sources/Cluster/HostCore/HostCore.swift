@@ -14,6 +14,7 @@
 // - `ReplicaHost` runs the open replicas of a shard on a `ReplicaNode`. It changes the members and
 //   the leader of each Raft group to match the group's `RaftGroupTarget`.
 // - `ShardLoop` decides when the shard's commands and background jobs run.
+// - `Pacer` decides how fast background jobs may use the disk.
 //
 // "The journal" is the file `hardstate`. For each replica, it has the Raft term and vote, and the
 // part of the log that is known to be durable.

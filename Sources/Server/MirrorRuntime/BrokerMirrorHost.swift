@@ -53,6 +53,8 @@ final class BrokerMirrorHost: MirrorHost, NodeHost {
 
     var state: ClusterState { broker.state }
 
+    var backgroundPace: BackgroundPace { broker.replicas.disk.pacer.pace }
+
     func leader(of group: RaftGroupID) -> ClusterView.Leader? { broker.leader(of: group) }
 
     func coordinator(ofGroupsPartition part: Int) -> Coordinator? {

@@ -50,16 +50,16 @@ package final class Download: @unchecked Sendable {
     /// Runs the next step; blocks on the bucket and on the disk.
     ///
     /// A failure ends the download.
-    package func step() throws(Failure) {
+    package func step(pacing: any Pacing = NoPacing()) throws(Failure) {
         var size = 0
         while size < Self.stepSize {
             switch phase {
             case .listing: phase = .opening(try inBucket(findObjects)[...])
-            case .opening(let rows): phase = try open(rows)
+            case .opening(let rows): phase = try open(rows, pacing: pacing)
             case .copying(var reader, let file, let rest):
                 let read = Result { () throws(LogError) in try reader.next() }
                 let entries = try read.mapError { Failure.bucket(file.cause(of: $0)) }.get()
-                try write { () throws(LogError) in try segment.add(entries) }
+                try write { () throws(LogError) in try segment.add(entries, pacing: pacing) }
                 size += entries.reduce(0) { $0 + $1.size }
                 phase = entries.isEmpty ? .opening(rest) : .copying(reader, file, then: rest)
             case .finished: return
@@ -90,9 +90,10 @@ package final class Download: @unchecked Sendable {
     }
 
     /// Opens the next object, or finishes the segment if no object is left.
-    private func open(_ rows: ArraySlice<Manifest.Row>) throws(Failure) -> Phase {
+    private func open(_ rows: ArraySlice<Manifest.Row>, pacing: any Pacing) throws(Failure) -> Phase
+    {
         guard let row = rows.first else {
-            try write { () throws(LogError) in try segment.finish() }
+            try write { () throws(LogError) in try segment.finish(pacing: pacing) }
             return .finished
         }
         let file = try inBucket { () throws(BucketError) in try archive.open(row, as: .segment) }

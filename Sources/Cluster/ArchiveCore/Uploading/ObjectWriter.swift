@@ -28,14 +28,18 @@ struct ObjectWriter: Sendable {
     ///
     /// - Parameter term: The last term of the preceding object.
     mutating func put(
-        _ slice: StoreSlice, _ kind: ObjectKeys.Kind, after term: Term, in bucket: any Bucket
+        _ slice: StoreSlice, _ kind: ObjectKeys.Kind, after term: Term, in bucket: any Bucket,
+        pacing: any Pacing
     ) throws(Upload.Failure) -> Manifest.Row {
-        let verified = try Result(catching: slice.verify).mapError(Upload.Failure.local).get()
+        let verified = try Result { () throws(LogError) in try slice.verify(pacing: pacing) }
+            .mapError(Upload.Failure.local).get()
         let footer = verified.footer.encoded
         let content = ObjectContent(size: verified.size + footer.count) {
             sink throws(BucketError) in
             for number in verified.footer.blockChecksums.indices {
-                let block = Result { () throws(LogError) in try verified.block(number) }
+                let block = pacing.step {
+                    Result { () throws(LogError) in try verified.block(number) }
+                }
                 try sink(block.mapError { BucketError(.content, "\($0)") }.get())
             }
             try sink(footer)

@@ -95,7 +95,9 @@ package struct Upload: Sendable {
     package var isFollowerRepair: Bool { writer.serial.isRescue }
 
     /// Runs the next step; blocks on the disk and on the bucket.
-    package mutating func step(_ bucket: any Bucket) throws(Failure) {
+    package mutating func step(_ bucket: any Bucket, pacing: any Pacing = NoPacing())
+        throws(Failure)
+    {
         precondition(progress == .running, "a step after the last one")
         guard var manifest else {
             return try Self.inBucket { () throws(BucketError) in
@@ -105,10 +107,11 @@ package struct Upload: Sendable {
         if let slice = segments.popFirst() {
             let term = manifest.rows.lastTerm(before: slice.first)
             manifest.rows.insertReplacingOverlaps(
-                try writer.put(slice, .segment, after: term, in: bucket))
+                try writer.put(slice, .segment, after: term, in: bucket, pacing: pacing))
         } else if let slice = tail.popFirst() {
             let term = (manifest.tail.last ?? manifest.rows.last)?.lastTerm ?? .zero
-            manifest.tail.append(try writer.put(slice, .tail, after: term, in: bucket))
+            manifest.tail.append(
+                try writer.put(slice, .tail, after: term, in: bucket, pacing: pacing))
         } else if isFollowerRepair {
             progress = .unchanged
         } else {

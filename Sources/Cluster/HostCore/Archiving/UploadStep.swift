@@ -2,6 +2,7 @@
 
 package import ArchiveCore
 internal import Buckets
+package import CommitLog
 package import Replication
 
 /// A step of a log's upload, which runs on a thread that may wait for the bucket.
@@ -11,10 +12,10 @@ package struct UploadStep: Sendable {
     let bucket: any Bucket
 
     /// Runs the step; blocks, and returns the upload with its new progress.
-    package func run() -> Result<Upload, Upload.Failure> {
+    package func run(pacing: any Pacing = NoPacing()) -> Result<Upload, Upload.Failure> {
         var upload = upload
         return Result { () throws(Upload.Failure) in
-            try upload.step(bucket)
+            try upload.step(bucket, pacing: pacing)
             return upload
         }
     }

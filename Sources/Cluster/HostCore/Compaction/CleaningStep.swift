@@ -11,13 +11,13 @@ package struct CleaningStep: Sendable {
     let discards: Bool
 
     /// Runs the step; blocks, and returns the error that has ended the compaction pass, if any.
-    package func run() -> LogError? {
+    package func run(pacing: any Pacing = NoPacing()) -> LogError? {
         guard !discards else {
             pass.discard()
             return nil
         }
         do throws(LogError) {
-            try pass.step()
+            try pass.step(pacing: pacing)
             return nil
         } catch {
             return error

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ArchiveCore
+package import CommitLog
 package import Replication
 
 /// A step of a segment's download, which runs on a thread that may wait for the bucket.
@@ -9,9 +10,9 @@ package struct DownloadStep: Sendable {
     let download: Download
 
     /// Runs the step; blocks, and returns the failure that has ended the download, if any.
-    package func run() -> Download.Failure? {
+    package func run(pacing: any Pacing = NoPacing()) -> Download.Failure? {
         do throws(Download.Failure) {
-            try download.step()
+            try download.step(pacing: pacing)
             return nil
         } catch {
             return error

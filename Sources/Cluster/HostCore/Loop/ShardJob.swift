@@ -60,11 +60,15 @@ package enum ShardJob: Sendable {
     }
 
     /// Runs the job on the calling thread; blocks.
-    package func run(in directory: DataDirectory, now: Timestamp, seed: UInt64) -> Ended {
-        Ended(job: self, outcome: outcome(in: directory, now: now, seed: seed))
+    package func run(
+        in directory: DataDirectory, now: Timestamp, seed: UInt64, pacing: any Pacing = NoPacing()
+    ) -> Ended {
+        Ended(job: self, outcome: outcome(in: directory, now: now, seed: seed, pacing: pacing))
     }
 
-    private func outcome(in directory: DataDirectory, now: Timestamp, seed: UInt64) -> Outcome {
+    private func outcome(
+        in directory: DataDirectory, now: Timestamp, seed: UInt64, pacing: any Pacing
+    ) -> Outcome {
         do throws(FileError) {
             switch self {
             case .reopen(let spec, let record, let startsRebuild):
@@ -74,13 +78,14 @@ package enum ShardJob: Sendable {
                         return try spec.open(in: directory, record: record, now: now, seed: seed)
                     })
             case .check(let check): return .checked(check.segment.run())
-            case .clean(let step): return .cleaned(step.run())
-            case .upload(let step): return .uploaded(step.run())
+            case .clean(let step): return .cleaned(step.run(pacing: pacing))
+            case .upload(let step): return .uploaded(step.run(pacing: pacing))
             case .checkArchive(let check): return .archiveChecked(check.run())
-            case .download(let step): return .downloaded(step.run())
-            case .removeSegments(_, let removal): try removal.run().get()
-            case .removeDamagedLog(let spec): try spec.removeDamagedLog(in: directory)
-            case .removeFolder(let folder): try directory.remove(folder)
+            case .download(let step): return .downloaded(step.run(pacing: pacing))
+            case .removeSegments(_, let removal): try removal.run(pacing: pacing).get()
+            case .removeDamagedLog(let spec):
+                try spec.removeDamagedLog(in: directory, pacing: pacing)
+            case .removeFolder(let folder): try directory.remove(folder, pacing: pacing)
             }
             return .removed(nil)
         } catch {

@@ -172,8 +172,10 @@ package struct ReplicaSpec: Sendable, Equatable {
     }
 
     /// Removes the `.damaged` folder with the replica's files from before its rebuild; blocks.
-    package func removeDamagedLog(in directory: DataDirectory) throws(FileError) {
-        try damagedLogFolder(in: directory).remove()
+    package func removeDamagedLog(in directory: DataDirectory, pacing: any Pacing = NoPacing())
+        throws(FileError)
+    {
+        try damagedLogFolder(in: directory).remove(pacing: pacing)
     }
 
     /// Opens the replica, and creates the folder of a new partition.

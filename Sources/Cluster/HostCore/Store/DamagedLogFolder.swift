@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import CommitLog
 internal import Disk
 
 /// The `.damaged` folder, which keeps a replica's old files until its rebuild is complete.
@@ -85,11 +86,11 @@ struct DamagedLogFolder {
         try files.syncDirectory(parent)
     }
 
-    func remove() throws(FileError) {
+    func remove(pacing: any Pacing = NoPacing()) throws(FileError) {
         guard try exists else { return }
         // Remove the old log first, because that takes long. If a crash interrupts the removal, the
         // marker directory `fresh` still shows that the rebuilt log is intact.
-        try files.removeTree(oldLogPath)
+        try files.removeTree(oldLogPath, pacing: pacing)
         try files.removeTree(path)
         try files.syncDirectory(parent)
     }
@@ -99,10 +100,12 @@ extension FileSystem {
     /// Removes a file, or a directory with its content; does nothing if the path does not exist.
     ///
     /// Follows no symbolic link below `path`.
-    func removeTree(_ path: String) throws(FileError) {
+    func removeTree(_ path: String, pacing: any Pacing = NoPacing()) throws(FileError) {
         guard let status = try status(of: path) else { return }
-        guard status.kind == .directory else { return try remove(path) }
-        for name in try list(path) { try removeTree(path + "/" + name) }
+        guard status.kind == .directory else {
+            return try pacing.step { () throws(FileError) in try remove(path) }
+        }
+        for name in try list(path) { try removeTree(path + "/" + name, pacing: pacing) }
         try removeDirectory(path)
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import ClusterCore
+package import CommitLog
 package import Disk
 package import Faults
 
@@ -220,11 +221,12 @@ package struct DataDirectory: Sendable {
     }
 
     /// Removes all files of a replica; a missing folder is no error.
-    package func remove(_ folder: ReplicaFolder) throws(FileError) {
+    package func remove(_ folder: ReplicaFolder, pacing: any Pacing = NoPacing()) throws(FileError)
+    {
         let folder = path(of: folder)
-        try DamagedLogFolder(of: folder, on: fileSystem).remove()
+        try DamagedLogFolder(of: folder, on: fileSystem).remove(pacing: pacing)
         guard try fileSystem.status(of: folder) != nil else { return }
-        try fileSystem.removeTree(folder)
+        try fileSystem.removeTree(folder, pacing: pacing)
         try syncPartitions()
     }
 }

@@ -15,6 +15,8 @@ struct AppendQueue {
     }
 
     private(set) var batches: [SourceBatch] = []
+    /// The bytes of the queued batches.
+    private(set) var size = 0
     /// The time at which the log began to refuse appends, in milliseconds.
     ///
     /// It is `nil` while the log accepts appends.
@@ -44,6 +46,7 @@ struct AppendQueue {
     mutating func add(_ fetched: [SourceBatch], memoryReservation: (any Sendable)?) {
         guard !fetched.isEmpty else { return }
         batches += fetched
+        size += fetched.size
         if let memoryReservation { memoryReservations.append(memoryReservation) }
     }
 
@@ -65,18 +68,33 @@ struct AppendQueue {
     /// mirror.
     mutating func requestMirrorMark() { needsEmptyAppend = true }
 
-    /// Moves all queued batches into one append.
-    mutating func beginAppend(after position: MirrorPosition, caughtUp: Timestamp?) -> InFlight {
+    /// Moves the first batches into one append: as many as fit into `sizeMax` bytes, and at least one.
+    mutating func beginAppend(after position: MirrorPosition, caughtUp: Timestamp?, sizeMax: Int)
+        -> InFlight
+    {
         precondition(!isDrained, "there is nothing to append")
         var append = MirrorStep.Append(after: position, caughtUp: caughtUp ?? .none)
-        append.batches = batches
+        append.batches = removeBatches(fitting: sizeMax)
         append.padEnd = skipEnd
         append.sourceStart = sourceStart
-        let inFlight = InFlight(append: append, memoryReservations: memoryReservations)
-        batches = []
-        memoryReservations = []
         needsEmptyAppend = false
-        return inFlight
+        // The reservations stay with the last batches.
+        guard batches.isEmpty else { return InFlight(append: append, memoryReservations: []) }
+        defer { memoryReservations = [] }
+        return InFlight(append: append, memoryReservations: memoryReservations)
+    }
+
+    private mutating func removeBatches(fitting sizeMax: Int) -> [SourceBatch] {
+        var removed: [SourceBatch] = []
+        var removedSize = 0
+        for batch in batches {
+            guard removed.isEmpty || batch.size <= sizeMax - removedSize else { break }
+            removed.append(batch)
+            removedSize += batch.size
+        }
+        batches.removeFirst(removed.count)
+        size -= removedSize
+        return removed
     }
 
     /// Ends an append, and puts the batches that the log has not accepted back into the queue.
@@ -93,6 +111,7 @@ struct AppendQueue {
             return true
         }
         batches = sent[takenCount...] + batches
+        size += sent[takenCount...].size
         memoryReservations = inFlight.memoryReservations + memoryReservations
         needsEmptyAppend = true
         if blockedSince == nil || position.end > inFlight.append.end { blockedSince = now }
@@ -112,5 +131,15 @@ struct AppendQueue {
                 "the queue ends with \(last.offsets), and the next offset is \(nextOffset)")
         }
         precondition(skipEnd <= nextOffset, "skipping to \(skipEnd) passes offset \(nextOffset)")
+        precondition(size == batches.size, "\(size) bytes are counted for \(batches.size)")
     }
+}
+
+extension SourceBatch {
+    fileprivate var size: Int { buffer?.count ?? 0 }
+}
+
+extension Sequence<SourceBatch> {
+    /// The bytes of the batches.
+    fileprivate var size: Int { reduce(0) { $0 + $1.size } }
 }

@@ -31,6 +31,9 @@ final class MirrorFetcher {
         }
     }
 
+    /// A request to the local log of a partition.
+    private typealias LogRequest = (copier: PartitionCopier, step: MirrorStep)
+
     /// When the next fetch on one ``Route`` may begin.
     private enum RouteState: Equatable {
         /// The next fetch may begin at once.
@@ -76,6 +79,8 @@ final class MirrorFetcher {
     private var routes: [Route: RouteState] = [:]
     /// The time from which the rate limit allows the next fetch, in milliseconds.
     private var rateLimitEnd = 0.0
+    /// The time from which the server's pacer allows the next append, in milliseconds.
+    private var pauseEnd = 0.0
     /// The highest ``PartitionCopier/fetchRank`` that was assigned so far.
     private var lastFetchRank = 0
 
@@ -115,18 +120,12 @@ final class MirrorFetcher {
     /// Begins all local writes and all requests to the source that are due.
     func beginDueRequests() {
         wakeTime = nil
-        var steps: [(copier: PartitionCopier, step: MirrorStep)] = []
+        let pace = context.host.backgroundPace
+        sendToLogs(beginWrites(at: pace))
         var leaderless: [PartitionCopier.Attempt] = []
         var fetchable: [Route: [PartitionCopier]] = [:]
         var backlogged: Set<Route> = []
         for copier in copiers {
-            if !copier.isWriting, isDueElseScheduleWakeUp(at: copier.nextWriteTime) {
-                switch copier.beginWrite() {
-                case .logRequest(let step): steps.append((copier, step))
-                case .stopProposal(let stop): proposeStop(stop, of: copier)
-                case nil: break
-                }
-            }
             switch copier.state {
             case .findingLeader: leaderless.append(copier.attempt)
             case .fetchable(let cursor) where copier.queue.hasRoom:
@@ -135,8 +134,9 @@ final class MirrorFetcher {
             case .inactive, .readingPosition, .checkingDivergence, .fetching, .stopping: break
             }
         }
-        sendToLogs(steps)
         maybeFindLeaders(for: leaderless)
+        // Each partition could otherwise queue a whole response while the pacer delays the appends.
+        guard pace == .full || appendableSize < settings.fetchBytes else { return }
         for (route, copiers) in fetchable.sorted(by: { $0.key < $1.key })
         where mayFetch(on: route) {
             // Do not long-poll while other partitions of this broker wait for their appends: the
@@ -154,8 +154,41 @@ final class MirrorFetcher {
 
     // MARK: Writes
 
+    /// The bytes of the queued batches, without those that a log has refused.
+    private var appendableSize: Int {
+        copiers.reduce(0) { $0 + ($1.queue.blockedSince == nil ? $1.queue.size : 0) }
+    }
+
+    /// Begins the writes that are due, and returns those for the local logs.
+    ///
+    /// While producers use the disk, all partitions together append about one step of bytes at a
+    /// time. The batches that were fetched first go first.
+    private func beginWrites(at pace: BackgroundPace) -> [LogRequest] {
+        let due = copiers.filter { !$0.isWriting && isDueElseScheduleWakeUp(at: $0.nextWriteTime) }
+        let appending = due.filter { $0.queue.size > 0 }.sorted { $0.fetchRank < $1.fetchRank }
+        var steps = due.filter { $0.queue.size == 0 }.compactMap { beginWrite(of: $0) }
+        guard pace != .full else { return steps + appending.compactMap { beginWrite(of: $0) } }
+        for copier in appending {
+            guard isDueElseScheduleWakeUp(at: Int64(pauseEnd)) else { break }
+            let queuedSize = copier.queue.size
+            if let step = beginWrite(of: copier, sizeMax: pace.stepSize) { steps.append(step) }
+            let interval = pace.interval(afterAppending: queuedSize - copier.queue.size)
+            pauseEnd = max(pauseEnd, Double(context.now)) + Double(interval) / 1000
+        }
+        return steps
+    }
+
+    private func beginWrite(of copier: PartitionCopier, sizeMax: Int = .max) -> LogRequest? {
+        switch copier.beginWrite(sizeMax: sizeMax) {
+        case .logRequest(let step): return (copier, step)
+        case .stopProposal(let stop): proposeStop(stop, of: copier)
+        case nil: break
+        }
+        return nil
+    }
+
     /// Sends appends and state reads to the local logs, and passes each result to its partition.
-    private func sendToLogs(_ steps: [(copier: PartitionCopier, step: MirrorStep)]) {
+    private func sendToLogs(_ steps: [LogRequest]) {
         guard !steps.isEmpty else { return }
         context.host.performOnLogs(steps.map(\.step)) { [context] result in
             let found = result.value ?? []

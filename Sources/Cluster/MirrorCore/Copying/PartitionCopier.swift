@@ -263,7 +263,9 @@ final class PartitionCopier {
     // MARK: Writes
 
     /// Begins the next request to the local log or the metadata log, if the state needs one.
-    func beginWrite() -> Write? {
+    ///
+    /// - Parameter sizeMax: The most bytes to append, unless the first batch is larger.
+    func beginWrite(sizeMax: Int = .max) -> Write? {
         precondition(!isWriting, "\(key) has a write in flight")
         switch state {
         case .inactive:
@@ -274,9 +276,9 @@ final class PartitionCopier {
         case .findingLeader, .checkingDivergence:
             return nil
         case .fetchable, .fetching:
-            return queue.isDrained ? nil : beginAppend()
+            return queue.isDrained ? nil : beginAppend(sizeMax: sizeMax)
         case .stopping(let stop):
-            guard queue.isDrained else { return beginAppend() }
+            guard queue.isDrained else { return beginAppend(sizeMax: sizeMax) }
             let isCommitted = attemptPosition.highWatermark == attemptPosition.end
             return isCommitted ? beginStopProposal(of: stop) : beginPositionRead()
         }
@@ -288,9 +290,9 @@ final class PartitionCopier {
         return .logRequest(MirrorStep(group))
     }
 
-    private func beginAppend() -> Write {
+    private func beginAppend(sizeMax: Int) -> Write {
         let inFlight = queue.beginAppend(
-            after: attemptPosition, caughtUp: catchUpTracker.caughtUpTime)
+            after: attemptPosition, caughtUp: catchUpTracker.caughtUpTime, sizeMax: sizeMax)
         writeInFlight = .append(inFlight)
         return .logRequest(MirrorStep(group, inFlight.append))
     }

@@ -21,6 +21,8 @@ package protocol MirrorHost: AnyObject {
     var time: NodeTime { get }
     /// The cluster's state, according to the metadata that this server has applied.
     var state: ClusterState { get }
+    /// The pace at which this server's logs may take copied batches now.
+    var backgroundPace: BackgroundPace { get }
 
     func leader(of group: RaftGroupID) -> ClusterView.Leader?
     /// Returns the group coordinator for a partition of the internal topic that stores groups.

@@ -19,6 +19,16 @@ public struct EntryRead: Sendable {
         self.reader = reader
     }
 
+    /// Whether the entries are for a replica that is being built or is far behind, and can wait.
+    package var isCopy: Bool { request.isCopy }
+
+    /// The same read, of at most so many bytes unless its first entry is larger.
+    package func limited(to size: Int) -> EntryRead {
+        var read = self
+        read.request.bytesMax = min(request.bytesMax, size)
+        return read
+    }
+
     /// Reads the entries; blocks.
     ///
     /// Returns none if they cannot be read: the replica reports that, and the follower asks again.

@@ -19,12 +19,15 @@ package final class DiskContext: Sendable {
     package let threads = WatchedThreads()
     /// The threads for blocking reads.
     package let readers: JobPool
-    /// The threads that sync and remove files.
+    /// The threads that sync files.
     package let syncers: JobPool
     /// The threads that sync the journal of votes and the metadata log of a cluster member.
     let urgentSyncers: JobPool
     /// The threads that open logs; on the sync threads, a new topic would hold up all producers.
     let openers: JobPool
+    /// The threads of background work, which have a lower priority and pause between their steps.
+    let background: BackgroundPools
+    package let pacer: DiskPacer
     /// `nil` for a server without a bucket.
     package let remote: RemoteStorage?
     package let clock: ClusterClock
@@ -86,6 +89,8 @@ package final class DiskContext: Sendable {
         decompression = DecompressionQueue(settings.memory) { [threads] in
             threads.addCurrent(as: .pooled("decompression"))
         }
+        background = BackgroundPools(shardCount: settings.shardCount, watchedIn: threads)
+        pacer = DiskPacer(space: sharedState, decompression: decompression, clock: clock)
         remoteDecompression = remote.map { _ in DecompressionQueue(settings.memory) }
         self.remote = remote.map { RemoteStorage($0, clock: clock) }
         queues = QueueLimits(settings)
@@ -101,6 +106,7 @@ package final class DiskContext: Sendable {
         remote?.access.close()
         remoteDecompression?.close()
         remote?.join()
+        background.close()
         decompression.close()
         readers.close()
         openers.close()

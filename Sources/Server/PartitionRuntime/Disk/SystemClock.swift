@@ -13,7 +13,7 @@ extension BrokerClock {
     public static let system = BrokerClock(
         wall: { Timestamp(milliseconds: milliseconds(of: CLOCK_REALTIME)) },
         monotonic: { milliseconds(of: CLOCK_MONOTONIC) },
-        // Only the log thread pauses, and never an event loop.
+        // Only log threads and background threads pause, and never an event loop.
         pause: { usleep($0) })
 
     private static func milliseconds(of clock: clockid_t) -> Int64 {

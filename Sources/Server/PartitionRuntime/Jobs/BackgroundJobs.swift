@@ -35,7 +35,8 @@ struct BackgroundJobs {
     /// Starts a job, unless one of its kind runs.
     mutating func add(_ job: any BackgroundJob) {
         guard running.insert(job.kind).inserted else { return }
-        shard.runInBackground { [disk = shard.disk] in
+        shard.runInBackground(in: job.kind == .scrub ? shard.disk.background.sweepers : nil) {
+            [disk = shard.disk] in
             var job = job
             job.run(on: disk)
             return .checkEnded(job)

@@ -8,7 +8,7 @@ internal import Replication
 
 /// Reads all segments slowly and repeatedly, to find damage before a reader does.
 ///
-/// Owned by the log thread; sync threads do the reading.
+/// Owned by the log thread; background threads do the reading.
 struct Scrubber {
     /// The beginning of a stretch: a log, and a place in it unless that is its start.
     struct Location: Sendable {
@@ -78,7 +78,7 @@ struct ScrubJob: BackgroundJob {
             do throws(LogError) {
                 let step = try snapshot.scrubAll(
                     from: first?.group == group ? first?.cursor : nil,
-                    bytesMax: bytesMax - byteCount)
+                    bytesMax: bytesMax - byteCount, pacing: disk.pacer)
                 byteCount += step.byteCount
                 findings += step.damages.map { (partition, .damaged($0)) }
                 if let cursor = step.next {

@@ -22,7 +22,6 @@ package final class DecompressionQueue: Sendable {
 
     /// The decompressed size that a producer's batch may have, in bytes: half of the memory limit.
     let producedSizeMax: Int
-    /// The threads, which also run the steps of compaction.
     let pool: JobPool
     private let jobCount = Atomic(0)
     private let isClosed = Atomic(false)
@@ -75,6 +74,21 @@ package final class DecompressionQueue: Sendable {
             preconditionFailure("a job has succeeded without a result")
         }
         return value
+    }
+
+    /// Blocks until it is the caller's turn, and runs work on the caller's thread.
+    ///
+    /// One of the queue's threads waits meanwhile, so the limit on memory holds.
+    func takeTurn<Value, Failure>(_ work: () throws(Failure) -> Value) throws(Failure) -> Value {
+        let began = BlockingQueue<Void>()
+        let ended = BlockingQueue<Void>()
+        let isTaken = pool.submit {
+            began.close()
+            _ = ended.takeOne()
+        }
+        defer { ended.close() }
+        if isTaken { _ = began.takeOne() }
+        return try work()
     }
 
     private final class Slot<Value: Sendable>: Sendable { let value = Mutex<Value?>(nil) }

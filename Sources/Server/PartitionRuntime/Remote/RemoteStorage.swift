@@ -41,7 +41,7 @@ package final class RemoteStorage: Sendable {
     package let access: Access
     /// The threads for the tasks of the control plane: a round, a sweep, an audit, a restore, a request.
     package let controllers = JobPool(threadCount: 5)
-    let uploaders = JobPool(threadCount: ReplicaArchiver.uploadsMax)
+    let uploaders = JobPool.background(threadCount: ReplicaArchiver.uploadsMax)
     let confirmers = JobPool(threadCount: ArchiveCheck.runningMax)
     let readers = JobPool(threadCount: readerCount)
     let cache: ObjectCache

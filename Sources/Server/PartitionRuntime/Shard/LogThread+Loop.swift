@@ -57,18 +57,23 @@ extension LogThread {
         }
     }
 
+    private func pool(for job: ShardJob) -> JobPool? {
+        switch job {
+        case .upload, .download: disk.remote?.uploaders
+        case .checkArchive: disk.remote?.confirmers
+        case .clean: disk.background.cleaner
+        // A removal that frees urgently needed space must not queue behind other background work.
+        case .removeSegments, .removeDamagedLog, .removeFolder:
+            disk.state == .ok ? disk.background.sweepers : disk.syncers
+        case .reopen, .check: disk.syncers
+        }
+    }
+
     private func run(_ job: ShardJob, for partition: Partition?) {
-        let pool =
-            switch job {
-            case .upload, .download: disk.remote?.uploaders
-            case .checkArchive: disk.remote?.confirmers
-            // A step opens batches of any size.
-            case .clean: disk.decompression.pool
-            default: disk.syncers
-            }
-        shard.runInBackground(in: pool) { [disk] in
+        shard.runInBackground(in: pool(for: job)) { [disk] in
             let ended = job.run(
-                in: disk.directory, now: disk.clock.now, seed: .random(in: .min ... .max))
+                in: disk.directory, now: disk.clock.now, seed: .random(in: .min ... .max),
+                pacing: disk.pacer)
             guard case .removed(let error?) = ended.outcome else { return .jobEnded(ended) }
             switch (job, partition) {
             case (.removeFolder(let folder), _): disk.observe(.folderNotRemoved(folder, error))

@@ -46,6 +46,11 @@ extension LogThread {
                 on: round.isUrgent ? disk.urgentSyncers : disk.syncers,
                 fileSystem: disk.directory.fileSystem, directory: disk.directory.path,
                 thenTelling: shard.queue)
+        case .read(let read) where read.isCopy:
+            disk.background.copiers.submit { [pacer = disk.pacer, queue = shard.queue] in
+                let entries = pacer.step(read.limited(to: pacer.stepSize).run)
+                queue.push(.read(read, entries))
+            }
         case .read(let read):
             let queue = shard.queue
             disk.readers.submit { queue.push(.read(read, read.run())) }

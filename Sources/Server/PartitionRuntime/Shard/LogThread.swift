@@ -185,7 +185,13 @@ struct LogThread {
     private func endWatch(of round: SyncRound, since began: Moment) {
         let now = Moment.now
         disk.meters.syncs.record(nanoseconds: now - began)
-        for case .log(let group, _) in round.parts { log(of: group)?.watch.endSync(at: now) }
+        var servesProducers = false
+        for case .log(let group, _) in round.parts {
+            guard let log = log(of: group) else { continue }
+            log.watch.endSync(at: now)
+            if log.replica.servesProducers { servesProducers = true }
+        }
+        if servesProducers { disk.pacer.noteSync(from: began, to: now) }
     }
 
     /// Notes that a round begins.

@@ -90,6 +90,9 @@ struct WALRunner {
             for replica in node.recordingReplicas {
                 replica.partitionReplica?.watch.endSync(at: now)
             }
+            if node.recordingReplicas.contains(where: \.servesProducers) {
+                disk.pacer.noteSync(from: batchBegan, to: now)
+            }
             lastFailure = nil
         }
         guard let failure = node.end(outcome), failure != lastFailure else { return }

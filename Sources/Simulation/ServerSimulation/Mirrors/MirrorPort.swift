@@ -35,6 +35,15 @@ final class MirrorPort: MirrorHost, SimulatedNodeHost {
             self, settings: settings, ownServer: process.number, hasPeers: process.hasPeers)
     }
 
+    /// The pace changes with the time, so that a run has appends of all sizes.
+    var backgroundPace: BackgroundPace {
+        switch time.milliseconds / 500 % 3 {
+        case 0: .full
+        case 1: .shared(stepSize: 1000)
+        default: .yielding(stepSize: 1)
+        }
+    }
+
     /// Passes the node to a step in a later turn.
     func submit(_ step: @escaping (MirrorNode) -> Void) {
         guard let node else { return }

@@ -29,12 +29,13 @@ package struct StoreSlice: Sendable {
     /// Reads and checks all frames; blocks on the disk.
     ///
     /// - Throws: ``LogError/damaged(_:)`` unless the frames are valid, and exactly the slice's entries.
-    package func verify() throws(LogError) -> VerifiedSlice {
+    package func verify(pacing: any Pacing = NoPacing()) throws(LogError) -> VerifiedSlice {
         let (store, header) = (segment.store, segment.header)
         let location = try onDisk { () throws(FileError) in try segment.location(of: first.index) }
         let scanner = StoreScanner(
             store, group: header.group, salt: header.salt, from: location.position,
             end: segment.size)
+        scanner.pacing = pacing
         let interval = Int(max(4096, (segment.size - location.position) / Self.indexCountMax))
         var writer: SliceDigest?
         var next = first

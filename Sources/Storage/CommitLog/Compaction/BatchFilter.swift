@@ -33,7 +33,11 @@ struct BatchFilter {
     }
 
     /// Judges a batch whose checksum is verified.
-    mutating func judge(_ batch: UnsafeRawBufferPointer) throws(BatchError) -> Verdict {
+    ///
+    /// A batch that decompresses to more than `openedSizeMax` bytes fails, and changes nothing.
+    mutating func judge(_ batch: UnsafeRawBufferPointer, openedSizeMax: Int) throws(BatchError)
+        -> Verdict
+    {
         let header = unsafe BatchHeader(reading: batch)
         guard header.baseOffset < end else { return .unchanged }
         guard !header.attributes.isControl else { return judge(marker: header) }
@@ -42,7 +46,7 @@ struct BatchFilter {
         let isOrphan = header.isOfProducer && window == nil
         let section = unsafe RecordBatch.records(of: batch)
         return try unsafe BatchContent.withRecords(
-            section, of: header, sizeMax: RecordBatch.openedSizeMax
+            section, of: header, sizeMax: openedSizeMax
         ) { records throws(BatchError) in
             let kept =
                 aborted.contains(header)

@@ -5,8 +5,6 @@ internal import Records
 
 /// Writes a store that replaces some segments or is downloaded, under a temporary name.
 struct CleanedStoreWriter {
-    /// The bytes after which the file is synced, so that appends never wait behind a large flush.
-    private static let unsyncedMax: UInt64 = 8 << 20
     /// The address space of the buffer; only the pages in use take memory.
     ///
     /// glibc returns a block of this size to the system. It would keep a smaller one for each thread
@@ -20,7 +18,7 @@ struct CleanedStoreWriter {
     /// The frames that follow the written bytes.
     private var buffer: [UInt8] = []
     private var writtenSize = UInt64(StoreHeader.size)
-    private var syncedSize: UInt64 = 0
+    private var unsyncedSize = 0
     /// The last frame, if it is a skip that the next one may extend.
     private var skip: FrameHeader?
 
@@ -100,25 +98,36 @@ struct CleanedStoreWriter {
         frame.append(to: &buffer)
     }
 
-    /// Writes the frames so far.
-    mutating func flush() throws(FileError) {
-        guard !buffer.isEmpty else { return }
-        try file.write(buffer, at: writtenSize)
+    /// Writes the frames so far, and syncs the file whenever it has the bytes of one step.
+    ///
+    /// A producer's sync waits for all bytes that the device is writing.
+    mutating func flush(pacing: any Pacing) throws(FileError) {
+        let stepSize = pacing.stepSize
+        var start = 0
+        while start < buffer.count {
+            if unsyncedSize >= stepSize { try sync(pacing: pacing) }
+            let piece = Array(buffer[start...].prefix(stepSize - unsyncedSize))
+            try file.write(piece, at: writtenSize + UInt64(start))
+            unsyncedSize += piece.count
+            start += piece.count
+        }
         writtenSize = size
         buffer.removeAll(keepingCapacity: true)
-        guard writtenSize - syncedSize >= Self.unsyncedMax else { return }
-        try file.sync()
-        syncedSize = writtenSize
+    }
+
+    private mutating func sync(pacing: any Pacing) throws(FileError) {
+        try pacing.step(file.sync)
+        unsyncedSize = 0
     }
 
     /// Completes the store, which ends before a position, and makes its content durable.
-    mutating func finish(before end: LogPosition) throws(FileError) {
+    mutating func finish(before end: LogPosition, pacing: any Pacing) throws(FileError) {
         endSkip()
-        try flush()
+        try flush(pacing: pacing)
         header.cleaned = StoreHeader.End(
             size: size, nextIndex: end.index, nextOffset: end.offset,
             maxTimestamp: index.maxTimestampOrNone)
         try file.write(header.encoded, at: 0)
-        try file.sync()
+        try sync(pacing: pacing)
     }
 }

@@ -26,7 +26,7 @@ package struct CleaningLimits: Sendable, Equatable {
 ///                                    write clean.new ─▶ swap ─▶ remove the rest
 /// ```
 ///
-/// Any thread may run a ``step()``; the log's owner then calls ``Log/advance(_:)``, which makes the swaps.
+/// Any thread may run a ``step(pacing:)``; the log's owner then calls ``Log/advance(_:)``, which makes the swaps.
 ///
 /// `@unchecked Sendable`: one owner at a time. The log's owner hands the pass to the thread that runs a
 /// step, and does not touch it until that thread hands it back.
@@ -37,8 +37,8 @@ package final class CleaningPass: @unchecked Sendable {
         let fileSystem: any FileSystem
         let group: UInt64
         let settings: LogSettings
-        /// The segments from the log's first one on.
-        let inputs: [FrameSource.Input]
+        /// The segments from the log's first one on; the pass removes those that it has cleaned.
+        var inputs: [FrameSource.Input]
         /// The offsets whose keys are mapped, as far as the table has room.
         let dirty: Range<Offset>
         let purgeOffset: Offset
@@ -63,11 +63,13 @@ package final class CleaningPass: @unchecked Sendable {
         case finished(CleaningState)
     }
 
-    let plan: Plan
+    private(set) var plan: Plan
     var phase = Phase.starting
-    /// The places of the inputs that are being cleaned into one store.
-    private(set) var run = 0..<0
+    /// The number of inputs in ``run``.
+    private var runCount = 0
+    private let hasInputs: Bool
     private let limits: CleaningLimits
+    private var pacing: any Pacing = NoPacing()
     private var random: SplitMix64
     private var source = FrameSource([])
     private var offsets: OffsetMap?
@@ -83,8 +85,12 @@ package final class CleaningPass: @unchecked Sendable {
     init(_ plan: Plan, limits: CleaningLimits, seed: UInt64) {
         self.plan = plan
         self.limits = limits
+        hasInputs = !plan.inputs.isEmpty
         random = SplitMix64(seed: seed)
     }
+
+    /// The inputs that are being cleaned into one store.
+    var run: ArraySlice<FrameSource.Input> { plan.inputs.prefix(runCount) }
 
     /// The offset below which the store that waits for its swap may lack tombstones; 0 if none waits.
     package var pendingPurge: Offset {
@@ -94,7 +100,8 @@ package final class CleaningPass: @unchecked Sendable {
     /// Does the next part of the work; blocks.
     ///
     /// After an error the pass is over, and the log is as correct as before.
-    package func step() throws(LogError) {
+    package func step(pacing: any Pacing = NoPacing()) throws(LogError) {
+        self.pacing = pacing
         do throws(LogError) {
             let limit = readBytes + max(1, limits.stepSize)
             while readBytes < limit, try work(until: limit) {}
@@ -121,7 +128,7 @@ package final class CleaningPass: @unchecked Sendable {
         case .checking: try check(until: limit)
         case .writing: try write(until: limit)
         case .removing:
-            let bases = plan.inputs[run].dropFirst().map(\.segment.baseOffset)
+            let bases = run.dropFirst().map(\.segment.baseOffset)
             try onDisk(
                 SegmentRemoval(directory: plan.directory, fileSystem: plan.fileSystem, bases: bases)
                     .runAfterSwap)
@@ -134,9 +141,18 @@ package final class CleaningPass: @unchecked Sendable {
     }
 
     private func nextFrame() throws(LogError) -> FrameHeader? {
-        let frame = try source.next()
+        let frame = try source.next(pacing: pacing)
         readBytes += frame?.frameLength ?? 0
         return frame
+    }
+
+    /// Calls `body` with the batch of the last frame, and the size to which it may be decompressed.
+    private func withBatch<Value>(
+        of frame: FrameHeader, _ body: (UnsafeRawBufferPointer, Int) throws(BatchError) -> Value
+    ) throws(LogError) -> Value {
+        try unsafe source.withPayload(of: frame) { batch throws(BatchError) in
+            try pacing.openBatch { sizeMax throws(BatchError) in try unsafe body(batch, sizeMax) }
+        }
     }
 
     // MARK: Mapping
@@ -160,8 +176,9 @@ package final class CleaningPass: @unchecked Sendable {
                 return endMapping(at: plan.dirty.upperBound)
             }
             guard frame.kind == .batch, frame.endOffset > plan.dirty.lowerBound else { continue }
-            let overflow = try unsafe source.withPayload(of: frame) { batch throws(BatchError) in
-                try unsafe offsets?.insert(batch: batch, within: plan.dirty, except: aborted)
+            let overflow = try unsafe withBatch(of: frame) { batch, sizeMax throws(BatchError) in
+                try unsafe offsets?.insert(
+                    batch: batch, within: plan.dirty, except: aborted, openedSizeMax: sizeMax)
             }
             if let overflow { return endMapping(at: overflow) }
         }
@@ -179,17 +196,30 @@ package final class CleaningPass: @unchecked Sendable {
     // MARK: Rewriting
 
     private func choose() throws(FileError) {
+        releaseRun()
         let end = filter?.end ?? plan.dirty.lowerBound
-        let rest = plan.inputs[run.upperBound...].prefix { $0.segment.baseOffset < end }
+        let rest = plan.inputs.prefix { $0.segment.baseOffset < end }
         guard let first = rest.first else { return try finish(at: end) }
-        run = rest.startIndex..<(rest.startIndex + Self.mergeCount(of: rest, plan.settings))
+        runCount = Self.mergeCount(of: rest, plan.settings)
         stores.append(
             StoreVersion(baseOffset: first.segment.baseOffset, salt: first.segment.header.salt))
-        if run.count == 1, first.segment.isCleaned {
-            (source, phase) = (FrameSource(plan.inputs[run]), .checking)
+        if runCount == 1, first.segment.isCleaned {
+            (source, phase) = (FrameSource(run), .checking)
         } else {
             try beginWriting()
         }
+    }
+
+    /// Closes the inputs of the last run.
+    ///
+    /// The file system frees the blocks of a replaced store when it is closed. That takes
+    /// milliseconds, which the log's owner would otherwise spend when it drops the pass.
+    private func releaseRun() {
+        var cleaned = Array(run)
+        source = FrameSource([])
+        plan.inputs.removeFirst(runCount)
+        runCount = 0
+        while !cleaned.isEmpty { pacing.step { _ = cleaned.removeLast() } }
     }
 
     /// The number of leading segments that become one.
@@ -213,8 +243,8 @@ package final class CleaningPass: @unchecked Sendable {
     private func verdict(on frame: FrameHeader) throws(LogError) -> BatchFilter.Verdict {
         if frame.kind == .begin, frame.baseOffset < filter?.end ?? .zero { return .removed }
         guard frame.kind == .batch else { return .unchanged }
-        return try unsafe source.withPayload(of: frame) { batch throws(BatchError) in
-            try unsafe filter?.judge(batch) ?? .unchanged
+        return try unsafe withBatch(of: frame) { batch, sizeMax throws(BatchError) in
+            try unsafe filter?.judge(batch, openedSizeMax: sizeMax) ?? .unchanged
         }
     }
 
@@ -231,9 +261,9 @@ package final class CleaningPass: @unchecked Sendable {
     private func beginWriting() throws(FileError) {
         stores[stores.count - 1].advance(random: random.next())
         writer = try CleanedStoreWriter(
-            replacing: plan.inputs[run.lowerBound].segment, salt: stores[stores.count - 1].salt,
+            replacing: plan.inputs[0].segment, salt: stores[stores.count - 1].salt,
             indexInterval: plan.settings.indexInterval)
-        (source, phase) = (FrameSource(plan.inputs[run]), .writing)
+        (source, phase) = (FrameSource(run), .writing)
     }
 
     private func write(until limit: Int) throws(LogError) {
@@ -243,9 +273,10 @@ package final class CleaningPass: @unchecked Sendable {
         defer { writtenBytes += Int(writer.size - before) }
         while readBytes < limit {
             guard let frame = try nextFrame() else {
-                let last = plan.inputs[run.upperBound - 1]
+                let last = plan.inputs[runCount - 1]
                 let end = LogPosition(index: last.nextIndex, offset: last.nextOffset)
-                try onDisk { () throws(FileError) in try writer.finish(before: end) }
+                try onDisk { () throws(FileError) in try writer.finish(before: end, pacing: pacing)
+                }
                 phase = .swapping(writer)
                 return
             }
@@ -256,7 +287,7 @@ package final class CleaningPass: @unchecked Sendable {
             case .removed: writer.addSkip(for: frame)
             }
         }
-        try onDisk { () throws(FileError) in try writer.flush() }
+        try onDisk { () throws(FileError) in try writer.flush(pacing: pacing) }
         self.writer = writer
     }
 
@@ -269,7 +300,7 @@ package final class CleaningPass: @unchecked Sendable {
 
     private func finish(at end: Offset) throws(FileError) {
         var state = plan.state
-        if !plan.inputs.isEmpty {
+        if hasInputs {
             (state.cleanOffset, state.firstTombstone) = (end, filter?.firstTombstone)
             state.stores = stores
         }
@@ -284,13 +315,13 @@ extension OffsetMap {
     /// Notes the records of a batch within some offsets; returns the first one that does not fit.
     fileprivate mutating func insert(
         batch: UnsafeRawBufferPointer, within offsets: Range<Offset>,
-        except aborted: AbortedRanges.Lookup
+        except aborted: AbortedRanges.Lookup, openedSizeMax: Int
     ) throws(BatchError) -> Offset? {
         let header = unsafe BatchHeader(reading: batch)
         // The key of a marker is no key of the topic (KAFKA-14055).
         guard !header.attributes.isControl, !aborted.contains(header) else { return nil }
         return try unsafe BatchContent.withRecords(
-            RecordBatch.records(of: batch), of: header, sizeMax: RecordBatch.openedSizeMax
+            RecordBatch.records(of: batch), of: header, sizeMax: openedSizeMax
         ) { records throws(BatchError) in
             var cursor = unsafe RecordCursor(records)
             while let record = try cursor.next() {

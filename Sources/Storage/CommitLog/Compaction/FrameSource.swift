@@ -20,9 +20,10 @@ struct FrameSource {
     init(_ inputs: ArraySlice<Input>) { rest = inputs }
 
     /// The header of the next frame; `nil` after the last one.
-    mutating func next() throws(LogError) -> FrameHeader? {
+    mutating func next(pacing: any Pacing) throws(LogError) -> FrameHeader? {
         while let input = rest.first {
             let scanner = scanner ?? begin(input.segment)
+            scanner.pacing = pacing
             switch try onDisk({ () throws(FileError) in try scanner.next() }) {
             case .flaw(let flaw, _): throw damage("\(flaw)")
             case .frame(let frame):

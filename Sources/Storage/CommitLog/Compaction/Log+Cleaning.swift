@@ -250,7 +250,7 @@ extension Log {
                 return .obsolete
             }
             guard last.index <= commitIndex else { return .waiting }
-            let inputs = pass.plan.inputs[pass.run]
+            let inputs = pass.run
             guard
                 let first = closed.firstIndex(where: { $0.store === inputs.first?.segment.store }),
                 closed[first...].starts(with: inputs, by: { $0.store === $1.segment.store }),

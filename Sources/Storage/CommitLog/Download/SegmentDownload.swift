@@ -51,9 +51,11 @@ package struct SegmentDownload {
     }
 
     /// Writes the next entries of the object, which were checked; blocks.
-    package mutating func add(_ entries: [LogEntry]) throws(LogError) {
+    package mutating func add(_ entries: [LogEntry], pacing: any Pacing = NoPacing())
+        throws(LogError)
+    {
         for entry in entries { try add(entry) }
-        try onDisk { () throws(FileError) in try writer?.flush() }
+        try onDisk { () throws(FileError) in try writer?.flush(pacing: pacing) }
     }
 
     private mutating func add(_ entry: LogEntry) throws(LogError) {
@@ -101,11 +103,11 @@ package struct SegmentDownload {
     /// Makes the store durable; blocks.
     ///
     /// - Throws: ``LogError/damaged(_:)`` unless the entries have records and reach the log's first one.
-    package mutating func finish() throws(LogError) {
+    package mutating func finish(pacing: any Pacing = NoPacing()) throws(LogError) {
         guard position == end, writer?.header.baseOffset ?? end.offset < end.offset else {
             throw mismatch
         }
-        try onDisk { [end] () throws(FileError) in try writer?.finish(before: end) }
+        try onDisk { [end] () throws(FileError) in try writer?.finish(before: end, pacing: pacing) }
     }
 
     private var mismatch: LogError {

@@ -34,20 +34,20 @@ extension LogSnapshot {
     public func scrub(
         from cursor: ScrubCursor?, bytesMax: UInt64
     ) throws(LogError) -> ScrubStep {
-        try scrub(closed, from: cursor, bytesMax: bytesMax)
+        try scrub(closed, from: cursor, bytesMax: bytesMax, pacing: NoPacing())
     }
 
     /// Verifies like ``scrub(from:bytesMax:)``, the active segment too.
     ///
     /// If a replica's log is truncated meanwhile, its end may be taken for damage.
     package func scrubAll(
-        from cursor: ScrubCursor?, bytesMax: UInt64
+        from cursor: ScrubCursor?, bytesMax: UInt64, pacing: any Pacing = NoPacing()
     ) throws(LogError) -> ScrubStep {
-        try scrub(closed + [active], from: cursor, bytesMax: bytesMax)
+        try scrub(closed + [active], from: cursor, bytesMax: bytesMax, pacing: pacing)
     }
 
     private func scrub(
-        _ segments: [Segment], from cursor: ScrubCursor?, bytesMax: UInt64
+        _ segments: [Segment], from cursor: ScrubCursor?, bytesMax: UInt64, pacing: any Pacing
     ) throws(LogError) -> ScrubStep {
         var step = ScrubStep(next: nil, byteCount: 0, damages: [])
         // If retention has removed the segment, continue with the next one.
@@ -57,7 +57,8 @@ extension LogSnapshot {
             let start =
                 segment.baseOffset == cursor?.segment && segment.header.salt == cursor?.salt
                 ? cursor?.position ?? UInt64(StoreHeader.size) : UInt64(StoreHeader.size)
-            let reached = try scrub(segment, from: start, bytesMax: bytesMax, into: &step)
+            let reached = try scrub(
+                segment, from: start, bytesMax: bytesMax, pacing: pacing, into: &step)
             if reached < segment.size {
                 step.next = ScrubCursor(segment, position: reached)
                 return step
@@ -71,11 +72,13 @@ extension LogSnapshot {
     }
 
     private func scrub(
-        _ segment: Segment, from start: UInt64, bytesMax: UInt64, into step: inout ScrubStep
+        _ segment: Segment, from start: UInt64, bytesMax: UInt64, pacing: any Pacing,
+        into step: inout ScrubStep
     ) throws(LogError) -> UInt64 {
         let scanner = StoreScanner(
             segment.store, group: segment.header.group, salt: segment.header.salt, from: start,
             end: segment.size)
+        scanner.pacing = pacing
         func note(_ reason: String, at position: UInt64) {
             step.damages.append(
                 Damage(offsets: 0..<0, path: segment.store.path, position: position, reason: reason)

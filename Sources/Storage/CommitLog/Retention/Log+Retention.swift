@@ -192,14 +192,19 @@ public struct SegmentRemoval: Sendable {
     public var segmentCount: Int { bases.count }
 
     /// Deletes the files; after a crash, the next start deletes the rest.
-    public func run() -> Result<Void, FileError> {
+    public func run() -> Result<Void, FileError> { run(pacing: NoPacing()) }
+
+    /// Deletes the files like ``run()``, one in each step.
+    package func run(pacing: any Pacing) -> Result<Void, FileError> {
         do throws(FileError) {
             for base in bases {
                 for name in [
                     SegmentName.index(base), SegmentName.timeIndex(base), SegmentName.store(base),
                 ] {
                     do throws(FileError) {
-                        try fileSystem.remove(directory + "/" + name)
+                        try pacing.step { () throws(FileError) in
+                            try fileSystem.remove(directory + "/" + name)
+                        }
                     } catch  where error.reason == .notFound {
                         // Index files are optional.
                     }

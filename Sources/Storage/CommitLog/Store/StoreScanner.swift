@@ -29,6 +29,8 @@ final class StoreScanner {
     let end: UInt64
     /// The position of the next item.
     private(set) var position: UInt64
+    /// Limits each read of the file to one step, unless a frame is larger.
+    var pacing: any Pacing = NoPacing()
 
     private var window: UnsafeMutableRawBufferPointer
     private var windowStart: UInt64 = 0
@@ -151,10 +153,13 @@ final class StoreScanner {
                 unsafe window = .allocate(byteCount: count, alignment: 8)
             }
             windowStart = position
-            let wanted = unsafe Int(min(UInt64(window.count), end - position))
+            let sizeMax = unsafe min(window.count, max(count, pacing.stepSize))
+            let wanted = Int(min(UInt64(sizeMax), end - position))
             windowCount = 0
-            windowCount = try unsafe file.read(
-                into: UnsafeMutableRawBufferPointer(rebasing: window[..<wanted]), at: position)
+            windowCount = try pacing.step { () throws(FileError) in
+                try unsafe file.read(
+                    into: UnsafeMutableRawBufferPointer(rebasing: window[..<wanted]), at: position)
+            }
             guard windowCount >= count else { return nil }
         }
         let start = Int(position - windowStart)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+import HostCore
 import Records
 import TestSupport
 import Testing
@@ -39,6 +40,16 @@ struct MirrorFetcherTests {
 
     @Test("offsets are not skipped on the word of slow responses")
     func slow() { #expect(ends(silent: 9..<21, step: 3000) == [9]) }
+
+    @Test("beside producers, each append has one step of bytes, and all partitions are copied")
+    func paced() {
+        let server = FakeServer(source)
+        defer { server.stop() }
+        server.backgroundPace = .yielding(stepSize: 1)
+        source.end = 21
+        #expect(ends(of: server) == [21])
+        #expect(server.appendedCounts.max() == 1)
+    }
 
     @Test("a former leader epoch in the metadata of an old source does not stop the copy")
     func staleEpoch() {

@@ -22,6 +22,9 @@ final class FakeServer: MirrorHost {
     let source: FuzzedSource
     /// Whether the logs accept batches; if so, each append takes a random prefix of its batches.
     var takesBatches = true
+    var backgroundPace = BackgroundPace.full
+    /// The number of batches in each append that the node has requested.
+    private(set) var appendedCounts: [Int] = []
     private(set) var state = ClusterState()
     private(set) var time = NodeTime(wall: Timestamp(milliseconds: 1000), milliseconds: 0)
     private(set) var logs: [RaftGroupID: (end: Offset, mark: MirrorMark?)] = [:]
@@ -153,6 +156,7 @@ final class FakeServer: MirrorHost {
     }
 
     private func append(_ append: MirrorStep.Append, to group: RaftGroupID) -> Int {
+        appendedCounts.append(append.batches.count)
         var end = append.end
         var mark = logs[group]?.mark ?? MirrorMark(caughtUp: append.caughtUp)
         #expect(end == logs[group]?.end ?? .zero)
