@@ -17,6 +17,7 @@ struct WALRunner {
     /// The threads for batches and for upkeep, started at their first use.
     private var threads: (writer: JobPool, keeper: JobPool)?
     private var batchBegan = Moment.now
+    private var flushBegan = Moment.now
     /// A failure that repeats is reported once.
     private var lastFailure: WALError?
 
@@ -70,7 +71,10 @@ struct WALRunner {
                 for replica in node.recordingReplicas {
                     replica.partitionReplica?.watch.beginSync()
                 }
-            case .flush: pool = disk.syncers
+            case .flush:
+                // A log's next ticket waits for its flush, so no background thread may run the flush.
+                pool = disk.syncers
+                flushBegan = .now
             case .upkeep: pool = threads.keeper
             }
             pool.submit { [queue] in queue.push(.walWorkEnded(work.run())) }
@@ -94,6 +98,10 @@ struct WALRunner {
                 disk.pacer.noteSync(from: batchBegan, to: now)
             }
             lastFailure = nil
+        }
+        if case .flush = outcome {
+            let pause = disk.pacer.pace.pause(after: (Moment.now - flushBegan) / 1000)
+            node.writeAheadLog?.pauseFlushes(until: node.now.milliseconds + pause / 1000)
         }
         guard let failure = node.end(outcome), failure != lastFailure else { return }
         lastFailure = failure

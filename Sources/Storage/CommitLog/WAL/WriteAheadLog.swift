@@ -239,6 +239,9 @@ package final class WriteAheadLog {
     /// Notes that the ticket of such a log could not begin.
     package func postponeFlush(at now: Int64) { pins.postponeFlush(at: now) }
 
+    /// Leaves the disk to producers until a time; urgent and overdue flushes do not wait.
+    package func pauseFlushes(until time: Int64) { pins.pauseFlushes(until: time) }
+
     // MARK: Upkeep
 
     /// Begins the next step of upkeep, if one is due and none runs; the owner calls this each turn.

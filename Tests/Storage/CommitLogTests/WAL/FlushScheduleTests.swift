@@ -68,6 +68,21 @@ struct FlushScheduleTests {
         #expect((490...510).contains(load.flushCount - before))
     }
 
+    @Test("lets a pause delay a flush, but not beyond the flush time or until the files are full")
+    func pause() {
+        var schedule = FlushSchedule(Self.settings)
+        func need(batchBytes: Int) -> FlushSchedule.Need {
+            schedule.need(
+                at: .init(time: 1, batchBytes: UInt64(batchBytes)),
+                oldest: .init(time: 0, batchBytes: 0), pinCount: 1000)
+        }
+        schedule.pauseEnd = 100
+        #expect(need(batchBytes: 0) == .at(100))
+        schedule.pauseEnd = .max
+        #expect(need(batchBytes: 0) == .at(Self.settings.flushMilliseconds))
+        #expect(need(batchBytes: Self.settings.unflushedBytesMax) == .urgent)
+    }
+
     @Test("leaves few files more room", arguments: [(4, 2), (8, 6), (256, 224)])
     func room(size: Int, unflushed: Int) {
         #expect(WALSettings(size: size << 20).unflushedBytesMax == unflushed << 20)

@@ -26,6 +26,9 @@ struct FlushSchedule {
         case urgent
     }
 
+    /// The time before which no flush is due, unless it is urgent or its record is too old.
+    var pauseEnd = Int64.min
+
     private let settings: WALSettings
     /// The progress that the flushes so far have kept up with.
     private var covered = Progress(time: .min, batchBytes: 0)
@@ -42,8 +45,8 @@ struct FlushSchedule {
         else { return .urgent }
         let limit = settings.flushMilliseconds
         let cycle = cycleBytes < settings.size / 2 ? limit : limit / 4
-        return .at(
-            min(max(covered.time, oldest.time) + cycle / Int64(stepCount), oldest.time + limit))
+        let time = max(covered.time, oldest.time) + cycle / Int64(stepCount)
+        return .at(min(max(time, pauseEnd), oldest.time + limit))
     }
 
     /// Notes that a flush begins.

@@ -70,6 +70,8 @@ struct WALPins {
         return nil
     }
 
+    mutating func pauseFlushes(until time: Int64) { schedule.pauseEnd = time }
+
     mutating func postponeFlush(at now: Int64) { nextSearch = now + Self.flushPause }
 
     // MARK: Logs that have left or failed
