@@ -86,9 +86,8 @@ def names(server):
     return [row["topic"] for row in rows if row["topic"] != "default"]
 
 
-def test_the_guide_works_as_written(server, tmp_path):
-    with Reader(GUIDE.read_text(), server.binary, tmp_path) as reader:
-        reader.run(f"export CORDWOOD_SERVER={server.address}")
+def test_the_guide_works_as_written(binary, tmp_path):
+    with Reader(GUIDE.read_text(), binary, tmp_path, isolated=True) as reader:
         reader.finish()
 
 

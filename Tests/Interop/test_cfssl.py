@@ -23,9 +23,9 @@ def folder(tmp_path_factory):
     folder = tmp_path_factory.mktemp("cfssl")
     guide = (ROOT / "docs/guides/certificates.md").read_text()
     section = re.search(r"^## With cfssl\n(.*?)(?:^## |\Z)", guide, re.S | re.M).group(1)
-    (folder / "test").mkdir()
+    (folder / "cfssl").mkdir()
     for name, text in re.findall(r"`([\w-]+\.json)`:\n\n```json\n(.*?)```", section, re.S):
-        (folder / "test" / name).write_text(text)
+        (folder / "cfssl" / name).write_text(text)
     commands = "\n".join(re.findall(r"^    (.*)", section.split("```")[-1], re.M))
     subprocess.run(["bash", "-euo", "pipefail", "-c", commands], cwd=folder, check=True,
                    capture_output=True, timeout=SECONDS)

@@ -21,7 +21,7 @@ def wait_until_healthy(reader):
 
 def wait_for_records(reader, count):
     expected = "".join(f"{number + 1}\n" for number in range(count))
-    eventually(lambda: reader.attempt("cordwood consume orders").stdout == expected,
+    eventually(lambda: reader.attempt("cordwood consume rides").stdout == expected,
                SECONDS, "the records")
 
 
@@ -43,7 +43,7 @@ def test_failover_status_and_recovery_on_one_machine(binary, tmp_path):
 
         reader.follow("cluster status")
         # The page recovers all seven records from the first server.
-        scrape = "curl -s http://127.0.0.1:8480/metrics | grep 'high_watermark.*orders.* 7$'"
+        scrape = "curl -s http://127.0.0.1:8480/metrics | grep 'high_watermark.*rides.* 7$'"
         eventually(lambda: reader.attempt(scrape).stdout, SECONDS, "the first server's records")
         reader.kill("node.id=three")
         reader.follow("cluster status")
@@ -71,7 +71,7 @@ def test_growing_and_operating_a_cluster_on_three_machines(binary, tmp_path):
             # The package starts a standalone server.
             start(name, "log.level: info\n")
             if name == "one":
-                reader.run("seq 3 | cordwood produce orders")
+                reader.run("seq 3 | cordwood produce rides")
             reader.kill(f"{name}.yaml")
             start(name, settings)
         reader.follow("cluster servers")

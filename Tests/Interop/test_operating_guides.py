@@ -64,9 +64,9 @@ def test_the_logs_have_the_documented_fields(binary, tmp_path):
     with Reader(page, binary, tmp_path, isolated=True) as reader:
         reader.follow("topic describe")
         # The line follows the response.
-        eventually(lambda: "CW-1002" in (tmp_path / "server.log").read_text())
+        eventually(lambda: "CW-1002" in (tmp_path / "logs-demo.log").read_text())
         reader.finish()
-        line = json.loads(reader.run("grep -m 1 CW-1002 server.log"))
+        line = json.loads(reader.run("grep -m 1 CW-1002 logs-demo.log"))
     cells = re.findall(r"^\| (`.*?) \|", page, re.M)
     assert {*line, "suppressed", "trace"} == set(re.findall(r"`(\w+)`", " ".join(cells)))
 

@@ -402,6 +402,6 @@ def test_a_group_crosses_offsets_without_records(make_server, count, limit):
 def test_the_guide(binary, tmp_path):
     page = (ROOT / "docs/guides/work-queues.md").read_text()
     with Reader(page, binary, tmp_path, isolated=True) as reader:
-        reader.adapt("python worker.py", "setpriv --pdeathsig KILL python worker.py")
+        reader.adapt("python mail_worker.py", "setpriv --pdeathsig KILL python mail_worker.py")
         reader.finish()
         assert "Empty" in reader.run("cordwood group describe mailers")

@@ -35,7 +35,7 @@ def test_a_client_example_prints_what_its_page_shows(page, binary, workspace, tm
 def test_the_example_of_the_test_server_passes(binary, workspace, tmp_path):
     [example] = examples_of("docs/guides/swift-testing.md")
     with Reader("", binary, tmp_path, isolated=True) as user:
-        assert "ordersAreStored() passed" in user.run(f"'{build(example, workspace)}' 2>&1")
+        assert "signupsAreStored() passed" in user.run(f"'{build(example, workspace)}' 2>&1")
 
 
 def test_a_server_reads_the_records_of_the_embedded_log(binary, workspace, tmp_path):
@@ -44,6 +44,6 @@ def test_a_server_reads_the_records_of_the_embedded_log(binary, workspace, tmp_p
     with Reader("", binary, tmp_path, isolated=True) as user:
         assert user.run(f"'{program}'") == example.output
         assert user.run(f"'{program}'") == "1 started\n"
-        user.run("cordwood debug verify data")
-        user.start("cordwood serve --data-dir data")
+        user.run("cordwood debug verify embedded-data")
+        user.start("cordwood serve --data-dir embedded-data")
         assert user.run("cordwood consume events") == "started\nstarted\n"

@@ -345,8 +345,8 @@ def test_the_program_of_the_guide_puts_out_each_record_once_although_it_is_kille
     assert "127.0.0.1:9092" in program
     for command in re.findall(r"^    cordwood (topic create .*)$", page, re.M):
         server.command(*command.split())
-    orders = [f"order {number}" for number in range(40)]
-    CONFLUENT.write(server, "orders", [Record(None, order.encode()) for order in orders])
+    sheets = [f"sheet {number}" for number in range(40)]
+    CONFLUENT.write(server, "timesheets", [Record(None, sheet.encode()) for sheet in sheets])
 
     def run_until(site, condition):
         process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", sys.executable, "-c",
@@ -363,7 +363,7 @@ def test_the_program_of_the_guide_puts_out_each_record_once_although_it_is_kille
         proxy.drops_ends = True
         run_until(proxy, lambda: proxy.end_versions)
     with Wire(server) as wire:
-        run_until(server, lambda: fetch_offset(wire, "invoicing", "orders") == (0, len(orders)))
-    settle(server, "invoices")
-    assert read(server, "invoices") == [f"invoice for {order}" for order in orders]
-    assert len(read(server, "invoices", isolation="read_uncommitted")) > len(orders)
+        run_until(server, lambda: fetch_offset(wire, "payroll", "timesheets") == (0, len(sheets)))
+    settle(server, "payslips")
+    assert read(server, "payslips") == [f"payslip for {sheet}" for sheet in sheets]
+    assert len(read(server, "payslips", isolation="read_uncommitted")) > len(sheets)
