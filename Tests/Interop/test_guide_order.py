@@ -22,6 +22,8 @@ def steps_after_the_start(path):
 # The two orders put each guide both before and after each other one.
 @pytest.mark.parametrize("guides", [GUIDES, GUIDES[::-1]], ids=["forwards", "backwards"])
 def test_the_guides_work_after_the_tutorial(guides, binary, tmp_path):
+    # The guide to the API generates a client from the checkout's protos.
+    (tmp_path / "proto").symlink_to(ROOT / "proto")
     with Reader(TUTORIAL.read_text(), binary, tmp_path, isolated=True) as reader:
         follow_the_tutorial(reader)
         reader.start(DEVELOPMENT_SERVER)

@@ -30,6 +30,7 @@ def test_the_examples_of_the_api_guide_work(binary, make_server, tmp_path):
     (tmp_path / "proto").symlink_to(ROOT / "proto")
     reader = Reader(page, binary, tmp_path)
     try:
+        assert reader.steps.pop(0).text == "cordwood dev\n"
         assert "aGVsbG8=" in reader.follow("LogService/Consume")
         assert "604800000" in reader.follow("PATCH")
         assert len(json.loads(reader.follow("/records"))["records"]) == 1

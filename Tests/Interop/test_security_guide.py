@@ -16,7 +16,7 @@ from server import eventually
 
 # Loopback addresses that no other test, and no other run of this one, uses.
 NETWORK = f"127.{40 + os.getpid() // 256 % 16}.{os.getpid() % 256}."
-RECORDS = sorted(f"purchase-{number}:paid" for number in range(1, 301))
+RECORDS = sorted(f"charge-{number}:paid" for number in range(1, 301))
 SHORT_RETENTION = "--set retention.ms=2s --set segment.ms=1s"
 
 
@@ -41,9 +41,9 @@ def elected(reader, topic):
 
 
 def wait_for_retention(reader):
-    """Returns once each leader of `purchases` has deleted a newer record from `control`."""
+    """Returns once each leader of `charges` has deleted a newer record from `control`."""
     led_by = elected(reader, "control")
-    for server in set(elected(reader, "purchases")):
+    for server in set(elected(reader, "charges")):
         reader.run(f"echo newer | kcat -F kcat.conf -P -t control -p {led_by.index(server)}")
     eventually(lambda: not reader.run("kcat -F kcat.conf -C -t control -e"), what="retention")
 
@@ -53,30 +53,30 @@ def test_three_servers_keep_every_record_after_a_change_of_retention_and_a_kill(
     # A day becomes two seconds, so that a server which misses the change deletes the records.
     reader.adapt("--set retention.ms=1d", SHORT_RETENTION)
     assert "3 brokers" in reader.follow("kcat -F kcat.conf -L")
-    leader = elected(reader, "purchases")[0]
+    leader = elected(reader, "charges")[0]
     follower = leader % 3 + 1
     reader.adapt(f"--server {NETWORK}2:", f"--server {NETWORK}{follower}:")
-    assert sorted(reader.follow("-C -t purchases").split()) == RECORDS
+    assert sorted(reader.follow("-C -t charges").split()) == RECORDS
     reader.run(f"cordwood topic create control --partitions 12 {SHORT_RETENTION}")
     wait_for_retention(reader)
 
     reader.adapt("server-1.pid", f"server-{leader}.pid")
     reader.adapt("start 1", f"start {leader}")
-    assert sorted(reader.follow("-C -t purchases").split()) == RECORDS
+    assert sorted(reader.follow("-C -t charges").split()) == RECORDS
     # The new leader, too, must have the new retention.
-    eventually(lambda: leader not in leaders(reader, "purchases") + leaders(reader, "control"),
+    eventually(lambda: leader not in leaders(reader, "charges") + leaders(reader, "control"),
                what="new leaders")
     wait_for_retention(reader)
-    assert sorted(reader.run("kcat -F kcat.conf -C -t purchases -e -K :").split()) == RECORDS
+    assert sorted(reader.run("kcat -F kcat.conf -C -t charges -e -K :").split()) == RECORDS
     assert reader.follow("cluster status --wait").startswith("healthy: 3 servers")
 
 
 def test_other_clients_connect_with_a_certificate_and_not_without(reader):
     assert "cordwood.v1.LogService" in reader.follow("grpcurl")
     topics = json.loads(reader.follow("curl "))["topics"]
-    assert "purchases" in [topic["name"] for topic in topics]
-    assert "purchases" in reader.follow("topic list --tls-ca")
-    assert "purchases" in reader.follow("CORDWOOD_CLIENT_CERT")
+    assert "charges" in [topic["name"] for topic in topics]
+    assert "charges" in reader.follow("topic list --tls-ca")
+    assert "charges" in reader.follow("CORDWOOD_CLIENT_CERT")
     host = f"{NETWORK}3"
     for command in (
         f"kcat -b {host}:9092 -L -m 2 -X security.protocol=ssl -X ssl.ca.location=certs/ca.pem",
@@ -103,15 +103,15 @@ def test_a_refused_key_is_listed_and_locked_out_until_it_is_accepted(reader):
 
 
 def test_a_password_replaces_the_certificate_and_no_port_is_left_open(reader):
-    assert 'topic "purchases"' in reader.follow("sasl.password")
-    assert "purchases" in reader.follow("--auth-user")
+    assert 'topic "charges"' in reader.follow("sasl.password")
+    assert "charges" in reader.follow("--auth-user")
     identity = json.loads(reader.follow("whoami"))
     assert (identity["principal"], identity["proof"]) == ("checkout", "password")
     host = f"{NETWORK}3"
     anonymous = f"XDG_CONFIG_HOME=~/none cordwood topic list --server {host}:8400"
     anonymous += " --tls-ca certs/ca.pem"
     login = "--auth-user checkout --auth-password-file checkout.txt"
-    assert "purchases" in reader.run(f"{anonymous} {login}")
+    assert "charges" in reader.run(f"{anonymous} {login}")
     assert "CW-1021" in reader.attempt(anonymous).stderr
     assert reader.attempt("kcat -F kcat.conf -L -m 2").returncode != 0
     for path in ("api/v1/topics", "metrics"):
@@ -121,10 +121,10 @@ def test_a_password_replaces_the_certificate_and_no_port_is_left_open(reader):
 
 def test_the_operator_sees_the_topics_once_the_rules_are_enforced(reader):
     reader.follow("acl mode enforce")
-    assert "purchases" in reader.follow("cordwood topic list")
+    assert "charges" in reader.follow("cordwood topic list")
     stranger = "--tls-cert certs/guest-client.pem --tls-key certs/guest-client-key.pem"
     reader.run("cordwood cert client guest")
-    assert "purchases" not in reader.run(f"cordwood topic list {stranger}")
+    assert "charges" not in reader.run(f"cordwood topic list {stranger}")
 
 
 def test_the_audit_names_the_operator_and_the_other_commands_succeed(reader):
