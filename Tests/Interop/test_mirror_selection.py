@@ -199,7 +199,8 @@ def test_transactions_end_as_at_a_source_that_has_removed_their_markers(source, 
     assert set(target.read(topic).values()) == {"committed=value", "next=value", "filler=x"}
 
 
-def test_a_key_whose_tombstone_was_never_copied_prevents_the_promotion(source, target):
+def lose_a_tombstone(source, target):
+    """Returns a topic whose source has deleted a key and its tombstone during a pause."""
     topic = source.topic(COMPACTED | {"delete.retention.ms": 0})
     source.write(topic, ["gone=value", "kept=value"])
     target.add(topic)
@@ -207,6 +208,11 @@ def test_a_key_whose_tombstone_was_never_copied_prevents_the_promotion(source, t
     target.pause(topic)
     source.write(topic, ["gone="])
     compact_until(source, topic, lambda: not {0, 2} & set(source.read(topic)))
+    return topic
+
+
+def test_a_key_whose_tombstone_was_never_copied_prevents_the_promotion(source, target):
+    topic = lose_a_tombstone(source, target)
     target.run("mirror", "resume", "old")
     target.catch_up(source, topic)
     # A longer retention does not bring the tombstone back.
@@ -229,13 +235,7 @@ def test_a_key_whose_tombstone_was_never_copied_prevents_the_promotion(source, t
 
 
 def test_a_restart_does_not_hide_that_the_source_kept_no_tombstones(source, target):
-    topic = source.topic(COMPACTED | {"delete.retention.ms": 0})
-    source.write(topic, ["gone=value", "kept=value"])
-    target.add(topic)
-    target.catch_up(source, topic)
-    target.pause(topic)
-    source.write(topic, ["gone="])
-    compact_until(source, topic, lambda: not {0, 2} & set(source.read(topic)))
+    topic = lose_a_tombstone(source, target)
     source.configure(topic, {"delete.retention.ms": HOUR})
     # A repeated `add` reads the new setting, while the mirror stays paused.
     eventually(lambda: target.add(topic)
