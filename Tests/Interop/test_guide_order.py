@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """A reader can follow the guides in any order, on the server that the tutorial has left."""
 
+import re
+from collections import defaultdict
+
 import pytest
 
 from clients import ROOT
@@ -11,6 +14,37 @@ GUIDES = sorted((ROOT / "docs/guides").glob("*.md"))
 DEVELOPMENT_SERVER = "cordwood dev\n"
 # Tests/Applications follows this guide, which needs Java and PostgreSQL.
 CONNECT = ROOT / "docs/guides/kafka-connect.md"
+# Each example of these guides gets a new server from a fixture.
+WITH_FIXTURES = {"python-testing.md", "swift-testing.md"}
+
+NAME = r"([a-z][\w.-]*)"
+WRITES = [re.compile(pattern) for pattern in [
+    rf"cordwood (?:produce|trace produce|topic create) {NAME}",
+    rf"kcat .*-P .*-t {NAME}",
+    rf"--create --topic {NAME}",
+    rf'\.(?:createTopic|produce|send|send_and_wait)\(\s*"{NAME}"',
+    rf'"topic": "{NAME}"}}, "records"',
+    rf'"name": "{NAME}", "partition_count"']]
+
+
+def written_topics(page):
+    """The topics that the examples of a page create or write to."""
+    code = "".join(re.findall(r"^```\w*\n(?s:.*?)^```$|^    .*\n", page, re.M))
+    return {topic for pattern in WRITES for topic in pattern.findall(code)}
+
+
+def test_the_examples_reveal_their_topics():
+    assert written_topics(TUTORIAL.read_text()) == {"visits", "signups", "pings"}
+    assert written_topics((ROOT / "README.md").read_text()) == {"orders", "notices"}
+
+
+def test_no_two_pages_write_to_the_same_topic():
+    pages = defaultdict(list)
+    guides = [path for path in GUIDES if path.name not in WITH_FIXTURES]
+    for path in [ROOT / "README.md", TUTORIAL, *guides]:
+        for topic in written_topics(path.read_text()):
+            pages[topic].append(path.name)
+    assert {topic: names for topic, names in pages.items() if len(names) > 1} == {}
 
 
 def steps_after_the_start(path):
