@@ -36,5 +36,7 @@ package struct WALSettings: Sendable, Equatable {
     ///
     /// The rest is for the files that are being released and listed, and for flushes that are late.
     var unflushedBytesMax: Int { max(size / 2, size - max(size / 8, 4 * fileSize)) }
+    /// The time in which all logs are flushed, below which the load counts as a bulk load.
+    var bulkFlushMilliseconds: Int64 { flushMilliseconds / 4 }
     var batchSizeMax: Int { min(fileSize, 1 << 20) }
 }

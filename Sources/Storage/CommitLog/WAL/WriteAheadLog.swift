@@ -48,7 +48,7 @@ package final class WriteAheadLog {
     private let shard: Int
     private let share: WALShare
     private var pins: WALPins
-    private var logCount = 0
+    private var scanBudget: ScanBudget
     /// The last three logs that were written and their times, the latest first.
     private var (activeLogs, activeTimes): ([ObjectIdentifier], [Int64]) = ([], [])
     /// The logs that wait for a batch.
@@ -67,9 +67,9 @@ package final class WriteAheadLog {
         self.shard = shard
         var settings = writer.settings
         settings.copyBytesMax /= writer.shardCount
-        settings.scanBytesMax /= UInt64(writer.shardCount)
         share = WALShare(settings)
         pins = WALPins(share)
+        scanBudget = ScanBudget(bytesMax: settings.scanBytesMax / UInt64(writer.shardCount))
     }
 
     // MARK: Logs
@@ -79,14 +79,14 @@ package final class WriteAheadLog {
         guard let name = name(of: log.directory) else { return }
         precondition(!pins.holds(name), "\(name) is opened before its records are parked")
         log.redo = LogRedo(folder: name, share)
-        logCount += 1
+        scanBudget.add(name)
         writer.sequencer.with { _ = $0.parked.remove(name) }
     }
 
     /// Lets go of a log; its records are flushed or parked without it.
     package func detach(_ log: Log) {
         guard let redo = log.redo.take() else { return }
-        logCount -= 1
+        scanBudget.remove(redo.folder)
         // A later log may get the same address, and would pass for this one.
         if let index = activeLogs.firstIndex(of: ObjectIdentifier(redo)) {
             activeLogs.remove(at: index)
@@ -228,9 +228,11 @@ package final class WriteAheadLog {
     /// - Parameter running: The number of such tickets that have not ended.
     package func nextFlush(at now: Int64, running: Int) -> Log? {
         guard let time = flushTime(at: now, running: running), time <= now,
-            let log = pins.takeFlush(at: progress(at: now))
+            let oldest = pins.oldest(), let log = pins.takeFlush(at: progress(at: now)),
+            let folder = log.redo?.folder
         else { return nil }
-        if log.bytesSinceCheckpoint >= share.settings.scanBytesMax / UInt64(max(1, logCount)) {
+        let isBulk = now - oldest.start.time < share.settings.bulkFlushMilliseconds
+        if scanBudget.noteFlush(of: folder, bytes: log.bytesSinceCheckpoint, isBulk: isBulk) {
             log.checkpointIsDue = true
         }
         return log

@@ -9,7 +9,7 @@
 /// |---|---|
 /// | more than the flush time | after the flush time |
 /// | more than a quarter of it | when half of the files are filled |
-/// | less | after that quarter, or when ``WALSettings/unflushedBytesMax`` are filled |
+/// | less: a bulk load | after that quarter, or when ``WALSettings/unflushedBytesMax`` are filled |
 struct FlushSchedule {
     /// A moment in the life of a write-ahead log.
     struct Progress {
@@ -44,7 +44,7 @@ struct FlushSchedule {
         guard max(cycleBytes, now.batchBytes - oldest.batchBytes) < settings.unflushedBytesMax
         else { return .urgent }
         let limit = settings.flushMilliseconds
-        let cycle = cycleBytes < settings.size / 2 ? limit : limit / 4
+        let cycle = cycleBytes < settings.size / 2 ? limit : settings.bulkFlushMilliseconds
         let time = max(covered.time, oldest.time) + cycle / Int64(stepCount)
         return .at(min(max(time, pauseEnd), oldest.time + limit))
     }
