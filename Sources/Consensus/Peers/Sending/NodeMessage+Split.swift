@@ -16,6 +16,9 @@ extension NodeMessage {
     ///   bytes; a larger single message is a part of its own.
     func split(sizeMax: Int) -> (small: NodeMessage?, bulk: [NodeMessage]) {
         guard messages.contains(where: \.hasEntries) else { return (self, []) }
+        let isOnePart =
+            messages.allSatisfy { $0.hasEntries && !$0.isCopy } && sizeEstimate <= sizeMax
+        guard !isOnePart else { return (nil, [self]) }
         let rest = messages.filter { !$0.hasEntries }
         var parts: [NodeMessage] = []
         var size = 0

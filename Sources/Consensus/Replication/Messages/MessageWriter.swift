@@ -9,6 +9,9 @@ internal import Records
 struct MessageWriter {
     private(set) var bytes: [UInt8] = []
 
+    /// Reserves room for the fields of a usual message, so that it takes one allocation.
+    init() { bytes.reserveCapacity(96) }
+
     mutating func add(byte: UInt8) { bytes.append(byte) }
 
     mutating func add(word: UInt64) { bytes.appendBigEndian(word) }
