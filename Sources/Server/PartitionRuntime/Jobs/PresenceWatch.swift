@@ -23,22 +23,22 @@ struct PresenceWatch {
     /// Plans the next check.
     ///
     /// - Parameter active: The logs to which something has happened lately.
-    mutating func plan(over logs: [PartitionReplica], active: [PartitionReplica]) -> PresenceJob {
+    mutating func plan(over replicas: [Replica], active: [PartitionReplica]) -> PresenceJob {
         let chosen =
-            Self.next(Self.activeMax, of: active, from: &watched.active)
-            + Self.next(Self.idleMax, of: logs, from: &watched.idle)
+            Self.next(Self.activeMax, of: active.map(\.replica), from: &watched.active)
+            + Self.next(Self.idleMax, of: replicas, from: &watched.idle)
         return PresenceJob(
             files: chosen.filter { $0.log.failure == nil }
-                .map { ($0.partition.group, $0.log.activeFile) })
+                .map { ($0.group, $0.log.activeFile) })
     }
 
-    /// Returns the next logs of a list that is walked round and round, and advances the position.
+    /// Returns the next replicas of a list that is walked round and round, and advances the position.
     private static func next(
-        _ count: Int, of logs: [PartitionReplica], from position: inout Int
-    ) -> ArraySlice<PartitionReplica> {
-        let first = logs.isEmpty ? 0 : position % logs.count
+        _ count: Int, of replicas: [Replica], from position: inout Int
+    ) -> [Replica] {
+        let first = replicas.isEmpty ? 0 : position % replicas.count
         position = first + count
-        return (logs[first...] + logs[..<first]).prefix(count)
+        return (0..<min(count, replicas.count)).map { replicas[(first + $0) % replicas.count] }
     }
 }
 

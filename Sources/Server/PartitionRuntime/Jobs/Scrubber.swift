@@ -33,19 +33,20 @@ struct Scrubber {
 
     /// Plans the next stretch, if there is one; not while the last one is still being read.
     ///
-    /// - Parameter logs: Sorted by group.
-    mutating func plan(over logs: [PartitionReplica]) -> ScrubJob? {
+    /// - Parameter replicas: Sorted by group.
+    mutating func plan(over replicas: [Replica]) -> ScrubJob? {
         guard bytesPerSecond > 0 else { return nil }
         guard idleSteps == 0 else {
             idleSteps -= 1
             return nil
         }
-        let rest = logs.drop { log in next.map { log.partition.group < $0.group } ?? false }
-        let chosen = rest.prefix(Self.logsMax).filter { !$0.replica.raft.hasFailed }
+        let rest = replicas.drop { replica in next.map { replica.group < $0.group } ?? false }
+        let chosen = rest.prefix(Self.logsMax).filter { !$0.raft.hasFailed }.compactMap(
+            \.partitionReplica)
         return ScrubJob(
             logs: chosen.map { ($0.partition, $0.log.snapshot) }, bytesMax: bytesPerSecond,
             first: next,
-            next: rest.dropFirst(Self.logsMax).first.map { Location(group: $0.partition.group) })
+            next: rest.dropFirst(Self.logsMax).first.map { Location(group: $0.group) })
     }
 
     /// Records where the next stretch begins; `nil` after the last one of a pass.

@@ -226,8 +226,8 @@ struct LogThread {
         }
     }
 
-    private mutating func countSegments(of logs: [PartitionReplica]) {
-        let count = logs.reduce(0) { $0 + $1.log.segmentCount - 1 }
+    private mutating func countSegments(of replicas: [Replica]) {
+        let count = replicas.reduce(0) { $0 + $1.log.segmentCount - 1 }
         guard count != closedSegmentCount else { return }
         shard.hooks.onSegmentCountChange(count - closedSegmentCount)
         closedSegmentCount = count
@@ -253,12 +253,12 @@ struct LogThread {
         if !inquiries.isEmpty { shard.hooks.callCoordinators(inquiries) { _, _ in } }
         let changes = chores?.look(at: node, isQuiet: active.isEmpty, jobs: &jobs) ?? []
         report(changes + host.takeReports())
-        let logs = loop.replicas
-        countSegments(of: logs)
+        let replicas = node.sortedReplicas
+        countSegments(of: replicas)
         if jobs.hasRoom(for: .presence), !presence.isDirectoryLost, !disk.isRetired {
-            jobs.add(presence.plan(over: logs, active: active))
+            jobs.add(presence.plan(over: replicas, active: active))
         }
-        if jobs.hasRoom(for: .scrub), let job = scrubber.plan(over: logs) { jobs.add(job) }
+        if jobs.hasRoom(for: .scrub), let job = scrubber.plan(over: replicas) { jobs.add(job) }
     }
 }
 
