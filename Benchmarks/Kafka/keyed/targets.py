@@ -96,6 +96,8 @@ TARGETS = [
       for mode in ("produce", "consume")),
     Target("three servers: p50 on 100 partitions / on one",
            "latency", 3, 100, "acknowledged_p50_ms", one_partition, 2),
+    Target("three servers, one partition: CPU a record / other's",
+           "latency", 3, 1, "cpu_us", other_server, 1),
     Target("rolls and retention: worst minute's p99 / median's",
            "long", 1, 100, "worst_window_p99_ms", own("median_window_p99_ms"), 2),
     Target("1,000 partitions: start after a kill / clean start",
