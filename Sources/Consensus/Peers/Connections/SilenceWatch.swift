@@ -22,7 +22,7 @@ final class SilenceWatch: ChannelDuplexHandler {
     private let asks: Bool
     private let limit: TimeAmount
     private let pause: TimeAmount
-    private var timer: RepeatedTask?
+    private var timer: Scheduled<Void>?
     private var lastSign = NIODeadline.uptimeNanoseconds(0)
     /// Bytes written by this server.
     private var written = 0
@@ -39,13 +39,8 @@ final class SilenceWatch: ChannelDuplexHandler {
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
-        let loop = context.eventLoop
-        lastSign = loop.now
-        let parts = NIOLoopBound((self, context), eventLoop: loop)
-        timer = loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { _ in
-            let (watch, context) = parts.value
-            watch.check(context)
-        }
+        lastSign = context.eventLoop.now
+        scheduleCheck(context)
     }
 
     func handlerRemoved(context: ChannelHandlerContext) { timer?.cancel() }
@@ -68,6 +63,20 @@ final class SilenceWatch: ChannelDuplexHandler {
         }
         isPaused = pause.isOn
         promise?.succeed()
+    }
+
+    /// Schedules the next check for the multiple of the pause that is nearest to a pause from now.
+    ///
+    /// So the checks of all connections wake their event loop once.
+    private func scheduleCheck(_ context: ChannelHandlerContext) {
+        let step = UInt64(max(1, pause.nanoseconds))
+        let time = (context.eventLoop.now.uptimeNanoseconds + step + step / 2) / step * step
+        timer = context.eventLoop.assumeIsolated().scheduleTask(deadline: .uptimeNanoseconds(time))
+        {
+            // A check that closes the connection cancels the next one.
+            self.scheduleCheck(context)
+            self.check(context)
+        }
     }
 
     private func check(_ context: ChannelHandlerContext) {

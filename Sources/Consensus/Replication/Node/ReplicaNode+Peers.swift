@@ -93,8 +93,10 @@ extension ReplicaNode {
 
     /// Sends each node its messages, or a sign of life.
     func flush() {
+        // All idle peers get their signs of life together, which wakes the network's thread once.
+        let isBeatDue = peers.contains { $0.idleTicks >= settings.beatTicks }
         for number in peers.indices
-        where !peers[number].outbox.isEmpty || peers[number].idleTicks >= settings.beatTicks {
+        where !peers[number].outbox.isEmpty || isBeatDue && peers[number].idleTicks > 0 {
             let messages = peers[number].outbox
             peers[number].outbox = []
             peers[number].outboxBytes = 0

@@ -12,7 +12,8 @@ struct SilenceWatchTests {
     private struct Watched {
         let channel = EmbeddedChannel()
 
-        init(asks: Bool) throws {
+        init(asks: Bool, openedAt start: TimeAmount = .zero) throws {
+            channel.embeddedEventLoop.advanceTime(by: start)
             try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()
             let watch = SilenceWatch(silenceMax: .seconds(5), asks: asks)
             try channel.pipeline.syncOperations.addHandler(watch)
@@ -42,6 +43,15 @@ struct SilenceWatchTests {
         watched.pass(seconds: 1)
         #expect(!watched.isOpen)
         #expect(throws: ConnectionFlaw.self) { try watched.channel.throwIfErrorCaught() }
+    }
+
+    @Test("is asked at full seconds, like all other connections")
+    func alignedChecks() throws {
+        let watched = try Watched(asks: true, openedAt: .milliseconds(300))
+        watched.channel.embeddedEventLoop.advanceTime(by: .milliseconds(699))
+        #expect(try watched.pings() == 0)
+        watched.channel.embeddedEventLoop.advanceTime(by: .milliseconds(1))
+        #expect(try watched.pings() == 1)
     }
 
     @Test("stays open while there are signs of life")

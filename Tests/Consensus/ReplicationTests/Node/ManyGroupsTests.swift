@@ -39,6 +39,36 @@ struct ManyGroupsTests {
         }
     }
 
+    @Test("send their signs of life to all nodes in the same tick")
+    func signsOfLife() throws {
+        let fleet = Fleet(nodes: 3, groups: 3)
+        fleet.settings.quietTicks = 4
+        try fleet.startAll()
+        fleet.elect()
+        fleet.run(ticks: 12)
+        // The first node replies to a late message, so its two peers are idle for different times.
+        let late = Message(
+            from: fleet.ids[1], to: fleet.ids[0], term: .zero,
+            body: .heartbeat(Heartbeat(commit: .zero, round: 0, quietIndex: LogIndex(1))))
+        let envelope = NodeMessage(
+            from: 2, incarnation: 2, to: 1, cluster: 5,
+            messages: [PeerMessage(group: fleet.groups[2], message: late)])
+        repeat {
+            fleet.network = []
+            fleet.tick(0)
+        } while fleet.network.isEmpty
+        fleet.tick(0)
+        fleet.network = []
+        fleet.turn(0) { $0.receive(envelope) }
+        try #require(fleet.network.map(\.to) == [2])
+        let receivers = (0..<7).map { _ in
+            fleet.network = []
+            fleet.tick(0)
+            return fleet.network.map(\.to)
+        }
+        #expect(receivers == [[], [], [2, 3], [], [], [], [2, 3]])
+    }
+
     @Test("wake a few with each tick when a node is lost, and all are led again")
     func lostNode() throws {
         let fleet = Fleet(nodes: 3, groups: 200)
