@@ -27,11 +27,12 @@ final class SharedReadsTests {
         try disk.createDirectory("/log")
         var settings = LogSettings()
         settings.commitRule = .whenWritten
+        let now = Timestamp(milliseconds: 1000)
         let log = try Log(
-            directory: "/log", group: 1, on: disk, settings: settings, now: .none, seed: 1)
+            directory: "/log", group: 1, on: disk, settings: settings, now: now, seed: 1)
         for number in 0..<12 {
             let batch = Samples.batch(number..<(number + 1), size: Self.size - 1000)
-            #expect(log.append([batch], now: .none).failure == nil)
+            #expect(log.append([batch], now: now).failure == nil)
         }
         snapshot = log.snapshot
     }

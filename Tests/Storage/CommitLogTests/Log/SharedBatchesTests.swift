@@ -76,6 +76,7 @@ struct SharedBatchesTests {
         let shared = try share(before)
         harness.disk.crash()
         try harness.reopen()
+        harness.log.beginTerm(Term(2))
         try harness.fill(10)
         #expect(shared.read(from: .zero, bytesMax: Self.all, of: harness.log.snapshot) == nil)
         #expect(shared.read(from: .zero, bytesMax: Self.all, of: before) != nil)
