@@ -54,7 +54,7 @@ public enum ServersMark: UInt8, CaseIterable, Sendable {
     case metadataDamaged, groupLogDamaged, rangeRepaired, replicaRebuilt, metadataRebuilt
     case storeReplaced, healthProbed
     case walBatch, walFlush, walReplayed, walFailed, walDamaged
-    case shardCountChanged, shardHung
+    case shardCountChanged, shardHung, entriesDeferred
     case recordSuperseded, tombstonePurged
     case transactionCommitted, transactionAborted, transactionTimedOut, producerFenced
     case delayedEndRefused, transactionOffsetsChecked, orphanEnded

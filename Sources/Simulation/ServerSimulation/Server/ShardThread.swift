@@ -243,6 +243,9 @@ final class ShardThread {
         for report in loop.host.takeReports() { self.report(report) }
         for output in outputs where process.isAlive { perform(output) }
         if process.isAlive { probe.check(loop) }
+        if loop.node.sortedReplicas.contains(where: { $0.raft.hasDeferredEntries }) {
+            process.timeline.mark(.entriesDeferred)
+        }
         for work in loop.node.takeWALWork() {
             inBackground { [process] in
                 if case .batch = work { process.timeline.mark(.walBatch) }
