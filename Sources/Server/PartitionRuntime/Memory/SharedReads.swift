@@ -33,10 +33,16 @@ package final class SharedReads: Sendable {
     /// A response keeps at most this many times the memory that it would take by itself.
     private static let oversizeMax = 4
 
-    private struct Kept {
-        var group: RaftGroupID
-        var batches: SharedBatches
-        var time: Moment
+    /// A class, since each read scans all of them, and a weak reference is slow to copy.
+    private final class Kept: Sendable {
+        let group: RaftGroupID
+        let batches: SharedBatches
+        let time = Moment.now
+
+        init(_ batches: SharedBatches, in group: RaftGroupID) {
+            self.batches = batches
+            self.group = group
+        }
     }
 
     /// The offset at which a reader's next read is expected.
@@ -95,7 +101,7 @@ package final class SharedReads: Sendable {
     {
         let shared = state.withLock { state -> SharedBatches? in
             guard state.positions[group] != nil else { return nil }
-            return state.kept.last { $0.batches.offsets.contains(offset) && $0.group == group }?
+            return state.kept.last { $0.group == group && $0.batches.offsets.contains(offset) }?
                 .batches
         }
         guard let found = shared?.read(from: offset, bytesMax: bytesMax, of: snapshot),
@@ -120,7 +126,7 @@ package final class SharedReads: Sendable {
             positions.append(Position(reader: reader, offset: offset, time: now))
             state.positions[group] = positions
             if let new {
-                state.kept.append(Kept(group: group, batches: new, time: now))
+                state.kept.append(Kept(new, in: group))
                 state.byteCount += new.memorySize
             }
             let passed = state.remove { read in

@@ -49,7 +49,8 @@ struct SharedBatchesTests {
     func compacted() throws {
         let harness = try filled()
         let shared = try share(harness.log.snapshot)
-        weak let store = harness.log.activeFile
+        weak var store: (any File)?
+        store = harness.log.activeFile
         try harness.seal()
         #expect(shared.read(from: .zero, bytesMax: Self.all, of: harness.log.snapshot) != nil)
         try #require(try harness.clean() > 0)
