@@ -65,6 +65,19 @@ def test_an_emptied_bucket_gets_a_new_identity_and_new_points(make_site, bucket,
     assert make_site().restore(site).read("orders") == values
 
 
+def test_a_restart_does_not_end_the_check_of_an_emptied_bucket(make_site, bucket):
+    site = make_site(is_standalone=True)
+    fill(site)
+    site.proxy.hold("GET", site.json("topic", "describe", "orders")["id"])
+    empty(bucket)
+    eventually(lambda: site.remote().get("held_points"), SECONDS, "a new identity")
+    site.restart()
+    site.wait_for_problem("bucket-unchecked")
+    site.proxy.resume()
+    site.wait_until_untroubled("bucket-unchecked")
+    site.wait_for_problem("bucket-object-lost")
+
+
 def test_wrong_settings_are_not_taken_for_a_lost_bucket(make_site, bucket):
     site = make_site(3)
     site.run("cluster", "status", "--wait")

@@ -111,7 +111,8 @@ final class ArchiveAudit {
         let present = AuditTriggers(remote)
         if let lastTriggers, present.needsAudit(since: lastTriggers) { nextAudit = now }
         lastTriggers = present
-        if unchecked.observe(token: remote.token, absences: monitor.identity.absenceCount) {
+        let absences = monitor.identity.absenceCount
+        if unchecked.observe(token: remote.token, absences: absences, isHolding: remote.isHolding) {
             unchecked.suspect(remote.token == nil ? [] : checks.allLogs)
             nextRecheck = now
             sendKnownLosses()

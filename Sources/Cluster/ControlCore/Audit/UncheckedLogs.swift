@@ -20,10 +20,15 @@ struct UncheckedLogs {
     private(set) var lastSign = Sign()
 
     /// Returns whether the identity was missing, replaced or given up since the last call.
-    mutating func observe(token: UInt64?, absences: Int) -> Bool {
+    ///
+    /// The set is not stored, so a server that starts does not know which checks had ended. The
+    /// first token therefore counts as replaced while sweeps are on hold, as they are after every
+    /// replacement.
+    mutating func observe(token: UInt64?, absences: Int, isHolding: Bool) -> Bool {
         let earlier = lastSign
         lastSign = Sign(token: token, absences: absences)
-        return earlier.absences != absences || earlier.token != nil && earlier.token != token
+        let isReplaced = earlier.token != token && (earlier.token != nil || isHolding)
+        return isReplaced || earlier.absences != absences
     }
 
     mutating func suspect(_ all: [LogID]) { logs = Set(all) }
