@@ -192,15 +192,16 @@ struct GroupServiceProvider: Cordwood_V1_GroupService.ServiceProtocol {
         _ request: Cordwood_V1_ResetOffsetsRequest, in scope: RequestScope
     ) async throws -> Cordwood_V1_ResetOffsetsResponse {
         let target = try OffsetTarget(request.to, now: serviceContext.broker.clusterTime)
-        let steps = try await ResetPlan(request, target, serviceContext, in: scope).steps
+        let plan = try await ResetPlan(request, target, serviceContext, in: scope)
         let groups = try scope.groups(for: .read, on: request.group)
-        // Validate all steps first, so that a refused request changes nothing.
-        var resets = try await groups.carryOut(steps, of: request.group, validateOnly: true)
+        // Look up all offsets first, so that a refused request changes nothing.
+        let reset = try await groups.prepareReset(of: request.group, to: plan.positions)
+        let resets = reset.offsets
         if !request.dryRun {
             let change = AuditChange.resetOffsets(
                 resets.map { ($0.topic, $0.partition, $0.after.rawValue) })
             try scope.recording(change).require(.read, on: Resource(.group, request.group))
-            resets = try await groups.carryOut(steps, of: request.group, validateOnly: false)
+            try await groups.commit(reset)
         }
         var response = Cordwood_V1_ResetOffsetsResponse()
         response.resets = resets.map(Cordwood_V1_OffsetReset.init)
@@ -322,19 +323,6 @@ extension GroupDescription {
 }
 
 extension GroupCoordinator {
-    /// Resets committed offsets, or only checks whether that is possible.
-    fileprivate func carryOut(
-        _ steps: [ResetPlan.Step], of group: String, validateOnly: Bool
-    ) async throws(Fault) -> [OffsetReset] {
-        var resets: [OffsetReset] = []
-        for step in steps {
-            resets += try await resetOffsets(
-                of: group, topic: step.topic, partitions: step.partitions, to: step.query,
-                validateOnly: validateOnly)
-        }
-        return resets.sorted { ($0.topic, $0.partition) < ($1.topic, $1.partition) }
-    }
-
     /// Deletes the state of a share group in topics.
     fileprivate func forgetShares(in topicIDs: Set<UInt128>, of group: String) async throws(Fault) {
         let request = ShareStateRequest(groupID: group, .delete(topicIDs: topicIDs))

@@ -42,17 +42,9 @@ enum OffsetTarget: Sendable, Equatable {
     }
 }
 
-/// The calls to the coordinator that carry out a reset of offsets.
+/// The positions to which a request resets a group's offsets.
 struct ResetPlan: Sendable {
-    /// One call to the coordinator.
-    struct Step: Sendable, Equatable {
-        var topic: String
-        /// All partitions when `nil`.
-        var partitions: [Int]?
-        var query: OffsetQuery
-    }
-
-    let steps: [Step]
+    let positions: [ResetPositions]
 
     /// Validates the partitions of a request, and looks up committed offsets if they are needed.
     init(
@@ -61,8 +53,8 @@ struct ResetPlan: Sendable {
     ) async throws(Fault) {
         let named = try Self.partitions(of: request.topics, serviceContext, in: scope)
         if case .query(let query) = target, !named.isEmpty {
-            steps = named.map {
-                Step(topic: $0.topic, partitions: $0.partitions, query: query)
+            positions = named.map {
+                ResetPositions(topic: $0.topic, partitions: $0.partitions, query: query)
             }
             return
         }
@@ -75,12 +67,12 @@ struct ResetPlan: Sendable {
         let wanted = try Self.choose(named, from: present, of: request.group)
         switch target {
         case .query(let query):
-            steps = Self.byTopic(wanted).map {
-                Step(topic: $0.topic, partitions: $0.partitions, query: query)
+            positions = Self.byTopic(wanted).map {
+                ResetPositions(topic: $0.topic, partitions: $0.partitions, query: query)
             }
         case .shift(let count):
-            steps = wanted.map { offset in
-                Step(
+            positions = wanted.map { offset in
+                ResetPositions(
                     topic: offset.topic, partitions: [offset.partition],
                     query: .offset(
                         max(.zero, offset.committedOffset.advanced(by: Int(count)))))
@@ -128,14 +120,14 @@ struct ResetPlan: Sendable {
         _ named: [Named], from committed: [GroupOffsetDescription], of group: String
     ) throws(Fault) -> [GroupOffsetDescription] {
         if named.isEmpty { return committed }
+        let byTopic = Dictionary(grouping: committed, by: \.topic)
         var chosen: [GroupOffsetDescription] = []
         for (topic, partitions) in named {
-            let found = committed.filter {
-                $0.topic == topic && partitions?.contains($0.partition) != false
+            let wanted = partitions.map { Set($0) }
+            let found = byTopic[topic, default: []].filter {
+                wanted?.contains($0.partition) != false
             }
-            let missing = (partitions ?? []).first { number in
-                !found.contains { $0.partition == number }
-            }
+            let missing = wanted?.subtracting(found.map(\.partition)).min()
             guard !found.isEmpty, missing == nil else {
                 let name = missing.map { "partition \($0) of \(topic)" } ?? topic
                 throw Fault(

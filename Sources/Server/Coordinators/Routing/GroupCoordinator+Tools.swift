@@ -65,64 +65,60 @@ extension GroupCoordinator {
         of group: String, topic: String, partitions: [Int]?, to target: OffsetQuery,
         validateOnly: Bool = false
     ) async throws(Fault) -> [OffsetReset] {
-        guard !group.isEmpty else { throw Fault(.invalidGroupID, group: group) }
-        guard let topics else { throw .stopping }
-        let description = try topics.topic(topic)
-        let numbers = Set(partitions ?? Array(0..<description.partitionCount)).sorted()
-        let overview = try await overview(of: group)
-        if let overview, !overview.members.isEmpty { throw Fault(.nonEmptyGroup, group: group) }
-        var resets: [OffsetReset] = []
-        for number in numbers {
-            let partition = try topics.partition(description.topicID, number)
-            let before = overview?.commits.first {
-                $0.partition.topic == topic && Int($0.partition.partition) == number
-                    && isCurrent($0.committed, topic)
-            }
-            resets.append(
-                OffsetReset(
-                    topic: topic, partition: number, before: before?.committed.offset,
-                    after: try await Self.resolve(target, in: partition, of: topics)))
-        }
-        guard !validateOnly, !resets.isEmpty else { return resets }
-        if overview?.isShare == true {
-            try await resetShares(of: group, in: description.topicID, resets)
-            return resets
-        }
-        let request = OffsetCommit(
-            groupID: group,
-            entries: resets.map {
-                OffsetCommit.Entry(
-                    topic: topic, topicID: description.topicID.number,
-                    partition: Int32($0.partition), offset: $0.after)
-            })
-        let response = await perform(
-            .offsetCommit(request), of: group, evenWhileLoading: true)
-        guard case .offsetCommit(let answer) = response else { mismatch() }
-        if let error = answer.errors.compactMap({ $0 }).first { throw Fault(error, group: group) }
-        return resets
+        let positions = ResetPositions(topic: topic, partitions: partitions, query: target)
+        let reset = try await prepareReset(of: group, to: [positions])
+        if !validateOnly { try await commit(reset) }
+        return reset.offsets
     }
 
-    private func resetShares(of group: String, in topic: TopicID, _ resets: [OffsetReset])
-        async throws(Fault)
+    /// Looks up the offsets of a reset, and changes nothing.
+    package func prepareReset(
+        of group: String, to positions: [ResetPositions]
+    ) async throws(Fault) -> PreparedReset {
+        guard !group.isEmpty else { throw Fault(.invalidGroupID, group: group) }
+        guard let topics else { throw .stopping }
+        let lookup = try ResetLookup(positions, in: topics)
+        let overview = try await overview(of: group)
+        if let overview, !overview.members.isEmpty { throw Fault(.nonEmptyGroup, group: group) }
+        return PreparedReset(
+            group: group, isShare: overview?.isShare == true,
+            topics: try await lookup.resets(from: overview?.commits ?? []))
+    }
+
+    /// Stores the offsets of a reset, with one request for each topic.
+    package func commit(_ reset: PreparedReset) async throws(Fault) {
+        for topic in reset.topics {
+            let error =
+                reset.isShare
+                ? await resetShares(of: reset.group, in: topic)
+                : await commitOffsets(of: reset.group, in: topic)
+            if let error { throw Fault(error, group: reset.group) }
+        }
+    }
+
+    private func commitOffsets(of group: String, in topic: PreparedReset.Topic) async -> GroupError?
     {
-        let starts = resets.map {
+        let request = OffsetCommit(
+            groupID: group,
+            entries: topic.offsets.map {
+                OffsetCommit.Entry(
+                    topic: $0.topic, topicID: topic.id.number, partition: Int32($0.partition),
+                    offset: $0.after)
+            })
+        let response = await perform(.offsetCommit(request), of: group, evenWhileLoading: true)
+        guard case .offsetCommit(let answer) = response else { mismatch() }
+        return answer.errors.compactMap { $0 }.first
+    }
+
+    private func resetShares(of group: String, in topic: PreparedReset.Topic) async -> GroupError? {
+        let starts = topic.offsets.map {
             (
-                GroupPartition(topicID: topic.number, partition: Int32($0.partition)),
+                GroupPartition(topicID: topic.id.number, partition: Int32($0.partition)),
                 $0.after.rawValue
             )
         }
         let request = ShareStateRequest(groupID: group, .reset(Dictionary(starts) { $1 }))
-        if let error = await changeShares(request).error { throw Fault(error, group: group) }
-    }
-
-    private static func resolve(
-        _ target: OffsetQuery, in partition: Partition, of topics: TopicSource
-    ) async throws(Fault) -> Offset {
-        guard case .offset(let offset) = target else {
-            return try await topics.find(target, partition).offset
-        }
-        let bounds = try await topics.find(.latest, partition)
-        return min(max(offset, bounds.logStartOffset), bounds.highWatermark)
+        return await changeShares(request).error
     }
 
     /// Deletes a group without members, and its offsets.

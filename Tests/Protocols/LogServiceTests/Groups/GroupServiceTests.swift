@@ -178,6 +178,29 @@ struct GroupServiceTests {
         }
     }
 
+    @Test("a reset of many partitions in several topics gives each partition its own offset")
+    func wideReset() async throws {
+        try await BrokerFixture.run { fixture in
+            _ = try await fixture.topics.createTopic(
+                .with {
+                    $0.name = "wide"
+                    $0.partitionCount = 70
+                })
+            let filled: [Int32: Int64] = [31: 1, 32: 2, 69: 3]
+            for (partition, count) in filled {
+                let values = Array(repeating: "a", count: Int(count))
+                try await fixture.append(values, to: "wide", partition)
+            }
+            try await fixture.append(["a", "b", "c"])
+            try await reset(fixture, "g", [.of("wide"), .of("default")], to: .latest(.init()))
+            let shifted = try await reset(fixture, "g", [], to: .shift(-1))
+            let ends = [3] + (0..<70).map { filled[$0] ?? 0 }
+            #expect(shifted.map(\.oldOffset) == ends)
+            let committed = try await describe(fixture, "g").offsets.map(\.committedOffset)
+            #expect(committed == ends.map { max(0, $0 - 1) })
+        }
+    }
+
     @Test("a dry run says what would be done and does nothing")
     func dryRun() async throws {
         try await BrokerFixture.run { fixture in
