@@ -8,6 +8,8 @@ struct CSVLayout {
     let separator: UInt8
     /// `nil` if the file has no header.
     let headerLine: Int?
+    /// Whether the header was chosen without evidence, so that it may be a title or the first record.
+    let isHeaderGuessed: Bool
     /// Whether the header has no cell for the first column.
     let lacksRowNamesCell: Bool
     /// The first rows below the header.
@@ -42,6 +44,9 @@ struct CSVLayout {
         self.separator = separator
         headerLine = line
         lacksRowNamesCell = line != nil && search.lacksRowNamesCell
+        isHeaderGuessed =
+            line != nil && options.headerLine == nil && !lacksRowNamesCell
+            && search.confirmedLine == nil
         firstRows = Array(rows.drop { $0.line < line ?? 0 }.dropFirst(line == nil ? 0 : 1))
     }
 

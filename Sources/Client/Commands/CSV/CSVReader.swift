@@ -85,6 +85,12 @@ struct CSVReader: RecordReader {
         }
         let found = try CSVColumns(first: row, layout: layout, options: options)
         notes.append("columns: \(ColumnNames.list(found.names))")
+        // An option that names a column confirms the header.
+        if layout.isHeaderGuessed, options.keyColumn == nil, options.omitted.isEmpty {
+            notes.append(
+                "note: line \(row.line) is taken for the header and is not stored; if it is data, "
+                    + "use --columns or --no-header, and if it is a title, --header-line")
+        }
         columns = found
         header = layout.headerLine == nil ? nil : row
         return found

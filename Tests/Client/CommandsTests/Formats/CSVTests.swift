@@ -135,6 +135,21 @@ struct CSVTests {
         #expect(try read("a\n", .init(headerLine: 3)) == ["line 1: the file ends above its header"])
     }
 
+    @Test("say so if their header may be the first record")
+    func guessedHeader() {
+        func isNoted(_ text: String, _ options: CSVOptions.Reading = .init()) -> Bool {
+            var reader = CSVReader(options)
+            _ = reader.readAll(Array(text.utf8))
+            return reader.notes.contains { $0.hasPrefix("note: line 1 is taken for the header") }
+        }
+        let text = "Ada,London\nGrace,New York\n"
+        #expect(isNoted(text))
+        #expect(!isNoted(text, .init(headerLine: 1)))
+        #expect(!isNoted(text, .init(hasNoHeader: true)))
+        #expect(!isNoted(text, .init(keyColumn: "Ada")))
+        #expect(!isNoted("name,born\nAda,1815\n"))
+    }
+
     @Test("find a column in any case, unless two differ only in case")
     func anyCase() throws {
         var reader = CSVReader(.init(keyColumn: "äb"))
