@@ -155,20 +155,34 @@ def test_a_renewed_lock_holds_and_an_expired_one_moves(queue: Queue) -> None:
 
 
 def test_a_record_limit_splits_a_batch_among_members(queue: Queue) -> None:
+    values = "abcdefghijklmnopqrst"
     queue.create()
-    queue.write("abcdefghij")
-    shares = {"one": ("record_limit", "abc"), "two": ("record_limit", "def"),
-              "three": ("batch_optimized", "ghij")}
-    for member, (mode, values) in shares.items():
+    queue.write(values)
+    found: dict[str, list[str]] = {}
+    for member, mode in (("one", "record_limit"), ("two", "record_limit"),
+                         ("three", "batch_optimized")):
         queue.join(member, EXPLICIT, f"share.acquire.mode={mode}", "max.poll.records=3")
-        found: list[str] = []
-        while len(found) < len(values):
-            found += queue.take(member)
-            queue.do(f"{member} ACCEPT")
-        assert found == first(values)
-    for member, position in (("three", "[0+6]"), ("one", "[3+3]"), ("two", "[10+0]")):
+        found[member] = queue.take(member)
+        queue.do(f"{member} ACCEPT")
+    # If a response arrives as a poll asks for more, Java's client fetches three records ahead.
+    assert found["one"] == first("abc")
+    assert found["two"] in (first("def"), first("ghi"))
+    while "t#1" not in found["three"]:
+        found["three"] += queue.take("three")
+        queue.do("three ACCEPT")
+
+    lag = len(values) - len(found["three"])
+    for member, position in (("three", f"[0+{lag}]"), ("one", f"[3+{lag - 3}]")):
         assert queue.commit(member) == "{0=ok}"
         queue.wait_for("offsets", position)
+
+    def are_all_accepted() -> bool:
+        for member in ("one", "two"):
+            found[member] += queue.poll(member)
+            queue.commit(member, "ACCEPT")
+        return queue.ask("offsets") == "[20+0]"
+    eventually(are_all_accepted, SECONDS, "the records that were fetched ahead")
+    assert sorted(found["one"] + found["two"] + found["three"]) == first(values)
 
 
 @pytest.mark.parametrize(("mode", "codec"), [("batch_optimized", "none"), ("record_limit", "zstd")])
