@@ -138,7 +138,7 @@ def test_no_consumer_skips_or_repeats_a_record(source, make_side, tmp_path):
                 target.run("mirror", "sync", "--group", group)
                 consumers.start(group, target)
                 consumers.wait_for_progress(group)
-            # Without members or new records, this group cannot show the promotion that it runs here.
+            # Without members or new records, this group looks like a stopped trial run.
             target.run("mirror", "sync", "--group", "assign", "--keep")
             with target.without_leader(TOPIC):
                 consumers.wait_for_progress("assign")
