@@ -79,6 +79,17 @@ final class ArchiveHarness {
         try settle()
     }
 
+    /// Closes the active segment after some offsets whose records compaction has removed.
+    func endSegment(skipping count: Int) throws {
+        let skip = LogEntry(
+            term: log.term, kind: .skip, baseOffset: log.nextOffset, recordCount: count,
+            maxTimestamp: Timestamp(rawValue: Int64(count)), payloadChecksum: 0,
+            payload: EntryBytes(copying: []))
+        try log.append(replicated: [skip], now: Self.now)
+        try log.roll(now: Self.now)
+        try settle()
+    }
+
     /// Appends a record to the harness's single transaction, without adding the record to
     /// `history`.
     func appendInTransaction(sequence: Int32) throws {

@@ -51,6 +51,22 @@ package struct UnifiedLog: Sendable {
         into memory: @escaping BatchMemory.Source = BatchMemory.heap
     ) throws(UnifiedLogError) -> FetchedBatches {
         var next = offset
+        if let found = try readEvicted(from: &next, bytesMax: bytesMax, into: memory) {
+            return found
+        }
+        return try onDisk { () throws(LogError) in
+            try snapshot.read(from: next, bytesMax: bytesMax, verifying: true, into: memory).batches
+        }
+    }
+
+    /// Reads like ``read(from:bytesMax:into:)``, but never from the disk.
+    ///
+    /// - Parameter next: The first offset to read; the call moves it past objects without records.
+    /// - Returns: `nil` if the read has to continue on the disk.
+    package func readEvicted(
+        from next: inout Offset, bytesMax: Int,
+        into memory: @escaping BatchMemory.Source = BatchMemory.heap
+    ) throws(UnifiedLogError) -> FetchedBatches? {
         while snapshot.isArchived(next) {
             let row = try row(of: next)
             let found = try query(row) { part, file throws(LogError) in
@@ -65,9 +81,7 @@ package struct UnifiedLog: Sendable {
             guard found.isEmpty, found.nextOffset > next else { return found }
             next = found.nextOffset
         }
-        return try onDisk { () throws(LogError) in
-            try snapshot.read(from: next, bytesMax: bytesMax, verifying: true, into: memory).batches
-        }
+        return nil
     }
 
     /// Begins to load the blocks after an offset, continuing into the next object if necessary.

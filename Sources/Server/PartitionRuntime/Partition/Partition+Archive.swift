@@ -43,9 +43,10 @@ extension Partition {
         let key = RemoteFetches.Key(group: group, offset: offset)
         // Blocks that were loaded ahead need no thread. But a read that has begun must be taken, since
         // its result keeps its room until then. After an error, a thread repeats the read.
-        if snapshot.isArchived(offset), !remote.fetches.contains(key),
+        var next = offset
+        if !remote.fetches.contains(key),
             let found = try? UnifiedLog(snapshot, of: LogID(group), from: remote.cache.loaded)
-                .read(from: offset, bytesMax: size, into: memory)
+                .readEvicted(from: &next, bytesMax: size, into: memory)
         {
             noteArchiveRead(from: offset)
             return found.limited(from: offset, bytesMax: size, to: snapshot.limited(to: isolation))

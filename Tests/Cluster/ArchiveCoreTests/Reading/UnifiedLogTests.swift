@@ -176,6 +176,23 @@ struct UnifiedLogTests {
         #expect(try harness.records() == harness.retained)
     }
 
+    @Test("a read of evicted records does not go on to the disk after an object without records")
+    func emptyLastObject() throws {
+        let harness = try ArchiveHarness()
+        try harness.lead()
+        try harness.fill(3)
+        try harness.endSegment(skipping: 5)
+        try harness.fill(1)
+        try harness.tier()
+        try #require(harness.log.localStart == Offset(8))
+        let whole = harness.whole
+        var next = Offset(3)
+        let found = try whole.readEvicted(from: &next, bytesMax: 500)
+        #expect(found == nil)
+        #expect(next == Offset(8))
+        #expect(try whole.read(from: Offset(3), bytesMax: 500).nextOffset == Offset(9))
+    }
+
     @Test("a read does not report an unavailable or unconfigured bucket as data loss")
     func outage() throws {
         let harness = try ArchiveHarness.evicted()
