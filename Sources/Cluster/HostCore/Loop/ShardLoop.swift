@@ -81,6 +81,16 @@ package final class ShardLoop<Open: ShardReplica> {
     /// Whether any background job is running.
     package var hasJobs: Bool { !jobs.isEmpty }
 
+    /// Whether queued commands or a closed log wait for background jobs, which then must not pause.
+    package var awaitsJobs: Bool {
+        if case .command(.release(let groups, _))? = backlog.first,
+            groups.contains(where: jobs.isChangingFiles)
+        {
+            return true
+        }
+        return reopens.keys.contains(where: jobs.isChangingFiles)
+    }
+
     /// Milliseconds for which the shard's thread may sleep if no input arrives.
     package var idleMilliseconds: Int64 {
         guard runsBackgroundWork else { return node.idleMilliseconds }

@@ -15,6 +15,8 @@ internal import Synchronization
 /// Any thread may call.
 package final class DiskPacer: Sendable {
     private let pacer = Mutex(Pacer())
+    /// The number of shards that wait for their background jobs.
+    private let waitingCount = Atomic(0)
     private let start = Moment.now
     private let space: SharedDiskState
     private let decompression: DecompressionQueue
@@ -28,10 +30,14 @@ package final class DiskPacer: Sendable {
 
     /// The pace of the next step.
     package var pace: BackgroundPace {
+        guard waitingCount.load(ordering: .relaxed) == 0 else { return .full }
         let now = (Moment.now - start) / 1000
         let isShortOfSpace = space.value != .ok
         return pacer.withLock { $0.pace(at: now, isShortOfSpace: isShortOfSpace) }
     }
+
+    /// Notes that a shard begins or ends a wait for its background jobs, which run at full speed meanwhile.
+    func noteWait(isBeginning: Bool) { waitingCount.add(isBeginning ? 1 : -1, ordering: .relaxed) }
 
     /// Notes a sync for which a producer has waited.
     func noteSync(from began: Moment, to end: Moment) {

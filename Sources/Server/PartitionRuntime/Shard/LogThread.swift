@@ -75,6 +75,8 @@ struct LogThread {
     private var nextDiskCheck: Int64 = 0
     /// The number of closed segments that the hooks were last told of.
     private var closedSegmentCount = 0
+    /// Whether the pacer was told that the loop waits for background jobs.
+    private var awaitsJobs = false
 
     init(
         _ shard: LogShard, host: ReplicaHost, chores: ServerChores?, settings: StorageSettings
@@ -105,6 +107,7 @@ struct LogThread {
             loop.runPendingWork()
             performOutputs()
             endTurn()
+            noteWaitForJobs()
             checkDisk()
         }
         close()
@@ -134,6 +137,12 @@ struct LogThread {
 
     private func noteDisk() {
         (loop.hasDiskSpace, loop.isRetired) = (disk.refusal == nil, disk.isRetired)
+    }
+
+    private mutating func noteWaitForJobs() {
+        guard loop.awaitsJobs != awaitsJobs else { return }
+        awaitsJobs.toggle()
+        disk.pacer.noteWait(isBeginning: awaitsJobs)
     }
 
     private mutating func carryOut(_ command: Command) {

@@ -3,6 +3,7 @@
 import CommitLog
 import Faults
 import Glibc
+import Meters
 import Records
 import Testing
 import Threading
@@ -18,6 +19,16 @@ struct DiskPacerTests {
         defer { pool.close() }
         #expect(try pool.wait { nice(0) } == min(own + 5, 19))
         #expect(nice(0) == own)
+    }
+
+    @Test("run at full speed while a shard waits for them")
+    func awaited() {
+        let queue = DecompressionQueue(MemorySettings())
+        defer { queue.close() }
+        let pacer = DiskPacer(space: SharedDiskState(), decompression: queue, clock: .system)
+        pacer.noteSync(from: .now, to: .now)
+        pacer.noteWait(isBeginning: true)
+        #expect(pacer.stepSize == NoPacing.stepSize)
     }
 
     @Test("open a large batch in their turn among the producers, and a small one at once")
