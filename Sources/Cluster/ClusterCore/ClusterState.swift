@@ -111,7 +111,7 @@ extension ClusterState {
     ///
     /// A repetition comes within the time that a client allows a request; later ones are decided
     /// anew.
-    static let answersMax = 1000
+    package static let answersMax = 1000
 
     /// Applies an event and ignores it if it does not fit the state.
     ///

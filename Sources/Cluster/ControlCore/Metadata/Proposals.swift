@@ -70,6 +70,11 @@ package final class Proposals {
     /// As long as a proposal's uncommitted events together exceed this size, they are appended one
     /// at a time.
     private static let batchSizeMax = 1 << 20
+    /// The maximum number of a proposal's events in one batch.
+    ///
+    /// The cluster state must still have the outcome of the first event after the whole batch, and
+    /// after events of other servers. A proposal of ``DefaultsChanges`` must fit into one batch.
+    private static let batchCountMax = ClusterState.answersMax * 3 / 4
     package static let noController: Fault = Fault(
         .notLeader, "the cluster currently has no controller")
     private static let timedOut = Fault(
@@ -236,7 +241,7 @@ package final class Proposals {
     ) {
         guard !changes.isEmpty else { return completion(.success(earlier)) }
         let route = (context.view.leader(of: .metadata), metadata.appendsLocally)
-        attemptCommit(changes) { [self] result in
+        attemptCommit(changes.prefix(Self.batchCountMax)) { [self] result in
             switch result {
             case .success(let outcomes):
                 commitWithRetries(

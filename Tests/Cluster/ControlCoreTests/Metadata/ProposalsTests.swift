@@ -41,6 +41,17 @@ struct ProposalsTests {
         #expect(server.appendTimes.count == 1)
     }
 
+    @Test("a proposal with more events than the state keeps outcomes for is committed once")
+    func manyEvents() throws {
+        let count = ClusterState.answersMax + 1
+        let events = (1...count).map { ClusterEvent.producerIDsReserved(upTo: Int64($0)) }
+        let outcomes = try server.request { node, completion in
+            node.proposals.submit({ _ in events }, then: completion)
+        }
+        #expect(outcomes.value?.count == count)
+        #expect(server.appendTimes.count == 2)
+    }
+
     @Test("a metadata change fails after 10 s without a controller")
     func noController() throws {
         server.setControlling(false)
