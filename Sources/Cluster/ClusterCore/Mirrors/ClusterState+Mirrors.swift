@@ -167,9 +167,11 @@ extension ClusterState {
 
     private mutating func add(_ stop: MirrorStop, to id: TopicID) throws(Fault) {
         let index = try index(of: id, in: .copying)
-        guard var mirrored = topics[index].mirror,
-            stop.partition ?? 0 < topics[index].partitionCount
+        // Taking the value avoids a copy of all stops for each of a topic's partitions.
+        guard stop.partition ?? 0 < topics[index].partitionCount,
+            var mirrored = topics[index].mirror.take()
         else { throw Self.changed }
+        defer { topics[index].mirror = mirrored }
         if let partition = stop.partition {
             guard mirrored.stop(of: Int(partition))?.kind != .diverged else { return }
             mirrored.stops.removeAll { $0.partition == partition }
@@ -178,7 +180,6 @@ extension ClusterState {
         } else {
             mirrored.stops = [stop]
         }
-        topics[index].mirror = mirrored
     }
 
     private mutating func record(_ ends: [MirroredTopic.SourceEnd], of id: TopicID) throws(Fault) {

@@ -74,7 +74,8 @@ package struct MirroredTopic: Sendable, Equatable {
     /// The last stop of a partition, which may have been accepted.
     package func stop(of partition: Int) -> MirrorStop? {
         if let all = stops.first, all.partition == nil { return all }
-        return stops.first { $0.partition == UInt32(partition) }
+        let index = stops.partitionPoint { $0.partition ?? 0 < partition }
+        return stops[index...].first.flatMap { $0.partition == UInt32(partition) ? $0 : nil }
     }
 
     /// The highest recorded end of a partition at the source; 0 is known without a record.

@@ -46,6 +46,16 @@ struct MirrorComparisonTests {
         #expect(copy?.stops.map(\.awaitsComparison) == [true, true, true])
     }
 
+    @Test("each partition finds only its own stop")
+    mutating func lookup() {
+        create(retention: 5000)
+        commit(.stop(id, MirrorStop(.stale, of: 1, "one")))
+        #expect((0..<3).map { copy?.stop(of: $0)?.reason } == [nil, "one", nil])
+        commit(.stop(id, MirrorStop(.diverged, of: 0, "zero")))
+        commit(.stop(id, MirrorStop(.stale, of: 0, "ignored")))
+        #expect((0..<3).map { copy?.stop(of: $0)?.reason } == ["zero", "one", nil])
+    }
+
     @Test("a change of another setting requires no comparison")
     mutating func otherSetting() {
         create(retention: 5000)
