@@ -23,6 +23,8 @@ final class FakeServer: MirrorHost {
     /// Whether the logs accept batches; if so, each append takes a random prefix of its batches.
     var takesBatches = true
     var backgroundPace = BackgroundPace.full
+    /// The number of the next calls for a report that fail.
+    var lostReportCount = 0
     /// The number of batches in each append that the node has requested.
     private(set) var appendedCounts: [Int] = []
     private(set) var state = ClusterState()
@@ -135,6 +137,10 @@ final class FakeServer: MirrorHost {
         _ server: UInt32, _ kind: PeerCallKind, _ payload: [UInt8], timeout: Duration,
         then completion: @escaping Completion<[UInt8]>
     ) {
+        if kind == .mirrorReport, lostReportCount > 0 {
+            lostReportCount -= 1
+            return later(.failure(Fault(.unreachable, "no response")), completion)
+        }
         pending.append { [self] in
             node.answer(kind: kind.rawValue, payload: payload) { self.later($0, completion) }
         }
