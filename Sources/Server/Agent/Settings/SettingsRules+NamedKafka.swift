@@ -31,6 +31,7 @@ extension SettingsRules {
                 keys: [port.key("address")],
                 demand: "without TLS, \(port.key("address")) must be a loopback address",
                 code: .plaintextRefused,
+                hint: tlsHint,
                 holds: { $0.allowsRemoteClients(on: port) || port.address.isLoopback != false }),
             dialable(port.key("advertise"), \ListenSettings.[named: port.name].advertise),
             Rule(

@@ -16,6 +16,11 @@ enum SettingsRules {
         var holds: (Settings) -> Bool
     }
 
+    static let tlsHint = """
+        Require TLS on this port, which needs tls.cert and tls.key, or accept the risk with \
+        insecure_allow_plaintext=true (cordwood serve --insecure-allow-plaintext).
+        """
+
     private static let keysHint = """
         Set gossip.keys.file to the same keys on all servers, or accept the risk with \
         --insecure-allow-plaintext.
@@ -81,6 +86,7 @@ enum SettingsRules {
                 keys: ["listen.grpc.address"],
                 demand: "without TLS, listen.grpc.address must be a loopback address",
                 code: .plaintextRefused,
+                hint: tlsHint,
                 holds: { settings in
                     // Names are resolved and checked when the node starts.
                     settings.allowsPlaintext(on: .grpc)
@@ -90,6 +96,7 @@ enum SettingsRules {
                 keys: ["listen.kafka.address"],
                 demand: "without TLS, listen.kafka.address must be a loopback address",
                 code: .plaintextRefused,
+                hint: tlsHint,
                 holds: { settings in
                     settings.allowsPlaintext(on: .kafka)
                         || settings.listen.kafkaAddress?.isLoopback != false
@@ -98,6 +105,7 @@ enum SettingsRules {
                 keys: ["listen.admin.address"],
                 demand: "without TLS, listen.admin.address must be a loopback address",
                 code: .plaintextRefused,
+                hint: tlsHint,
                 holds: { settings in
                     settings.allowsPlaintext(on: .admin)
                         || settings.listen.adminAddress?.isLoopback != false
@@ -106,6 +114,7 @@ enum SettingsRules {
                 keys: ["listen.schemas.address"],
                 demand: "without TLS, listen.schemas.address must be a loopback address",
                 code: .plaintextRefused,
+                hint: tlsHint,
                 holds: { settings in
                     settings.allowsPlaintext(on: .admin)
                         || settings.listen.schemasAddress?.isLoopback != false

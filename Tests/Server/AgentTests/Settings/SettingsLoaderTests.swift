@@ -274,6 +274,16 @@ struct SettingsLoaderTests {
         }
     }
 
+    @Test(
+        "a port that is refused without TLS names both remedies",
+        arguments: ["grpc", "kafka", "admin", "schemas"])
+    func plaintextHint(port: String) {
+        let hint = SettingsLoader(flags: ["listen.\(port).address": "0.0.0.0:1"]).check().first?
+            .hint
+        #expect(hint?.contains("tls.cert") == true)
+        #expect(hint?.contains("--insecure-allow-plaintext") == true)
+    }
+
     @Test("everything that is wrong is told at once")
     func allFaults() throws {
         let faults = try faults("log:\n  levle: x\n  format: xml\nlimits: {streams: -3}\n")
