@@ -19,8 +19,9 @@ package enum BackgroundPace: Sendable, Equatable {
     private static let stepTimeMin: Int64 = 100
     /// The longest pause, which bounds the time until a paused thread notices another pace.
     private static let pauseMax: Int64 = 100_000
-    /// The speed that is assumed for a step whose time on the disk cannot be measured.
-    private static let assumedBytesPerMillisecond: Int64 = 512 << 10
+    /// The bytes a second at which appends are spread however low the rate limit is: 128 KiB a
+    /// millisecond.
+    private static let appendRateMin = 1000 * (128 << 10)
 
     /// The bytes that one step may read or write.
     package var stepSize: Int {
@@ -44,10 +45,18 @@ package enum BackgroundPace: Sendable, Equatable {
         stepTime < Self.stepTimeMin ? 0 : min(stepTime * pauseFactor, Self.pauseMax)
     }
 
-    /// The time from an append of background work to the next one.
+    /// The bytes that one append of a mirror may have.
     ///
-    /// Such an append shares its sync with producers, so its own time on the disk is unknown.
-    package func interval(afterAppending size: Int) -> Int64 {
-        Int64(size) * 1000 * (1 + pauseFactor) / Self.assumedBytesPerMillisecond
+    /// An append occupies the log thread as well as the disk, so it gets half of a step.
+    package var appendSize: Int { max(1, stepSize / 2) }
+
+    /// The time from a mirror's append to its next one, while producers use the disk.
+    ///
+    /// The time of an append on the disk is unknown, since it shares a sync with producers. So
+    /// appends are spread evenly, a little faster than the mirror's rate limit lets batches arrive.
+    package func interval(afterAppending size: Int, bytesPerSecond: Int) -> Int64 {
+        let rate = max(bytesPerSecond + bytesPerSecond / 4, Self.appendRateMin)
+        let slowdown: Int64 = if case .yielding = self { 4 } else { 1 }
+        return Int64(size) * 1_000_000 * slowdown / Int64(rate)
     }
 }

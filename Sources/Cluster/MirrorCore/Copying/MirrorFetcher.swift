@@ -164,15 +164,20 @@ final class MirrorFetcher {
     /// While producers use the disk, all partitions together append about one step of bytes at a
     /// time. The batches that were fetched first go first.
     private func beginWrites(at pace: BackgroundPace) -> [LogRequest] {
+        let isAppending = copiers.contains(where: \.isAppending)
         let due = copiers.filter { !$0.isWriting && isDueElseScheduleWakeUp(at: $0.nextWriteTime) }
         let appending = due.filter { $0.queue.size > 0 }.sorted { $0.fetchRank < $1.fetchRank }
         var steps = due.filter { $0.queue.size == 0 }.compactMap { beginWrite(of: $0) }
         guard pace != .full else { return steps + appending.compactMap { beginWrite(of: $0) } }
+        // Appends that queue at a busy log thread would become one large step.
+        guard !isAppending else { return steps }
         for copier in appending {
             guard isDueElseScheduleWakeUp(at: Int64(pauseEnd)) else { break }
             let queuedSize = copier.queue.size
-            if let step = beginWrite(of: copier, sizeMax: pace.stepSize) { steps.append(step) }
-            let interval = pace.interval(afterAppending: queuedSize - copier.queue.size)
+            if let step = beginWrite(of: copier, sizeMax: pace.appendSize) { steps.append(step) }
+            let interval = pace.interval(
+                afterAppending: queuedSize - copier.queue.size,
+                bytesPerSecond: settings.bytesPerSecond)
             pauseEnd = max(pauseEnd, Double(context.now)) + Double(interval) / 1000
         }
         return steps

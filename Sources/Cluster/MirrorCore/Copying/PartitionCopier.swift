@@ -145,6 +145,9 @@ final class PartitionCopier {
     /// Whether a request to the local log, or a proposal to stop the partition, is in flight.
     var isWriting: Bool { writeInFlight != nil }
 
+    /// Whether an append to the local log is in flight.
+    var isAppending: Bool { if case .append = writeInFlight { true } else { false } }
+
     /// The latest reason why copying of this partition stopped, as the metadata log records it.
     ///
     /// Copying may have resumed since, if an operator has accepted the loss of records.

@@ -110,6 +110,17 @@ struct PacerTests {
         #expect(paces.map { $0.pause(after: 99) } == [0, 0, 0])
         #expect(paces.map { $0.pause(after: 500) } == [0, 500, 3500])
         #expect(paces.map { $0.pause(after: 3 * second) } == [0, 100_000, 100_000])
-        #expect(paces.dropFirst().map { $0.interval(afterAppending: small) } == [1000, 4000])
+    }
+
+    @Test("a mirror appends a little faster than its rate limit, or at a quarter of that")
+    func appends() {
+        func intervals(at rate: Int) -> [Int64] {
+            [BackgroundPace.shared(stepSize: small), .yielding(stepSize: small)].map {
+                $0.interval(afterAppending: $0.appendSize, bytesPerSecond: rate)
+            }
+        }
+        #expect(intervals(at: 100 << 20) == [1000, 4000])
+        #expect(intervals(at: 1000 << 20) == [100, 400])
+        #expect(intervals(at: 1 << 10) == [1000, 4000])
     }
 }
