@@ -67,8 +67,12 @@ final class ObjectCache: ObjectSource {
 
     private typealias Decoder = @Sendable ([UInt8]) throws(BucketError) -> any Sendable
 
-    /// The most blocks that are loaded ahead of one reader, and that wait for a thread.
+    /// The most blocks that are loaded ahead of one reader.
     private static let aheadMax = 32
+    /// The most parts that are being loaded ahead of all readers.
+    ///
+    /// It exceeds one reader's limit, since that reader's requests would otherwise be cut into small ones.
+    private static let loadingMax = 2 * aheadMax
     /// The most blocks of one request.
     private static let requestMax = 8
     /// Milliseconds for which a sequential reader keeps its share of the cache.
@@ -198,7 +202,7 @@ final class ObjectCache: ObjectSource {
     /// The load of a part that the caller has to run; `nil` if there is one, or too many are ahead.
     private func claimAhead(_ part: ObjectPart, size: Int, in state: inout State) -> Load? {
         guard state.entries[part] == nil,
-            state.prefetchCount < min(Self.aheadMax, (capacity / 2) >> 20)
+            state.prefetchCount < min(Self.loadingMax, (capacity / 2) >> 20)
         else { return nil }
         state.prefetchCount += 1
         return claim(part, size: size, in: &state).0
