@@ -25,7 +25,7 @@ package final class DiskContext: Sendable {
     let urgentSyncers: JobPool
     /// The threads that open logs; on the sync threads, a new topic would hold up all producers.
     let openers: JobPool
-    /// The threads of background work, which have a lower priority and pause between their steps.
+    /// The threads of background work, which pause between their steps.
     let background: BackgroundPools
     package let pacer: DiskPacer
     /// `nil` for a server without a bucket.
