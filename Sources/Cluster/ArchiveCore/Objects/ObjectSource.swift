@@ -14,12 +14,19 @@ package protocol ObjectSource: Sendable {
     /// The number of blocks that a sequential reader may prefetch.
     func prefetchBlockCount(in key: String) -> Int
 
+    /// Notes that a reader has reached the end of an object, and prefetches no more of it.
+    func endPrefetching(in key: String)
+
     /// Begins to load consecutive blocks of an object, as memory allows.
     func prefetch(blocks: [ObjectPart])
 
     /// Returns a manifest, manifest page or footer if it is cached, and otherwise begins to load
     /// it.
     func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value?
+}
+
+extension ObjectSource {
+    package func endPrefetching(in key: String) {}
 }
 
 /// An object source that reads every requested range from the bucket.

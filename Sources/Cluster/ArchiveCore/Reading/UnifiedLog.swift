@@ -73,8 +73,12 @@ package struct UnifiedLog: Sendable {
                 if bytesMax >= Self.sequentialSize { prefetch(after: next, in: row, file) }
                 // Do not verify the batches' checksums: the object's block checksums have already
                 // verified these bytes.
-                return try part.read(from: next, bytesMax: bytesMax, verifying: false, into: memory)
-                    .batches
+                let read = try part.read(
+                    from: next, bytesMax: bytesMax, verifying: false, into: memory)
+                if read.batches.nextOffset >= row.end.offset {
+                    source?.endPrefetching(in: file.path)
+                }
+                return read.batches
             }
             // Go on to the next object if compaction or an accepted data loss has left no records
             // here.

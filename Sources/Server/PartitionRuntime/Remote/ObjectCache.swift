@@ -165,6 +165,9 @@ final class ObjectCache: ObjectSource {
         return min(Self.aheadMax, (capacity / 2 / streamCount) >> 20)
     }
 
+    /// A fast reader would otherwise count once for each object that it has lately read.
+    func endPrefetching(in key: String) { state.withLock { $0.streams[key] = nil } }
+
     func prefetch(blocks: [ObjectPart]) {
         let claimed = state.withLock { state in
             blocks.map { claimAhead($0, size: $0.range.count, in: &state) }
@@ -236,6 +239,7 @@ extension ObjectCache {
         }
 
         func prefetchBlockCount(in key: String) -> Int { cache.prefetchBlockCount(in: key) }
+        func endPrefetching(in key: String) { cache.endPrefetching(in: key) }
         func prefetch(blocks: [ObjectPart]) { cache.prefetch(blocks: blocks) }
 
         func prefetch<Value: ObjectMetadata>(metadata part: ObjectPart) -> Value? {

@@ -156,6 +156,8 @@ final class RemoteReadsTests: Sendable {
         let clock = BrokerClock(wall: { .none }, monotonic: { now.load(ordering: .relaxed) })
         let cache = ObjectCache(bucket, capacity: 16 << 20, loaders: pool, clock: clock) { false }
         #expect(["a", "b", "c", "d", "a"].map(cache.prefetchBlockCount) == [8, 4, 2, 2, 2])
+        for key in ["c", "d"] { cache.loaded.endPrefetching(in: key) }
+        #expect(cache.prefetchBlockCount(in: "a") == 4)
         now.store(2000, ordering: .relaxed)
         #expect(cache.prefetchBlockCount(in: "a") == 8)
         pool.close()
