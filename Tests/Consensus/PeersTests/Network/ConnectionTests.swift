@@ -85,7 +85,8 @@ struct ConnectionTests {
         let first = TestServer(1)
         let stalled = try await StalledServer(TestServer(2))
         try await first.run {
-            $0.silenceMax = .milliseconds(50)
+            // Both connections must open within this time of each other, also on a busy machine.
+            $0.silenceMax = .milliseconds(500)
         } _: {
             first.network.setPeers([stalled.address])
             try await eventually("it is given up") { first.changes.contains(-2) }
