@@ -17,7 +17,7 @@ struct LastCopyGuardTests {
 
     private var isFollowerReset: Bool { cluster.replica(3).log.localStart > .zero }
 
-    /// Server 1 has uploaded and evicted three records. Server 3 is cut off, and has the first record.
+    /// Server 1 has uploaded and evicted three records; server 3 is cut off, and has the first record.
     init() throws {
         var settings = TopicSettings()
         settings.remote.isEnabled = true
