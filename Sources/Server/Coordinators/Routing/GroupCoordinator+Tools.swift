@@ -77,6 +77,8 @@ extension GroupCoordinator {
     ) async throws(Fault) -> PreparedReset {
         guard !group.isEmpty else { throw Fault(.invalidGroupID, group: group) }
         guard let topics else { throw .stopping }
+        // A reset of no partitions succeeds even while the group has members.
+        if positions.isEmpty { return PreparedReset(group: group, isShare: false, topics: []) }
         let lookup = try ResetLookup(positions, in: topics)
         let overview = try await overview(of: group)
         if let overview, !overview.members.isEmpty { throw Fault(.nonEmptyGroup, group: group) }
