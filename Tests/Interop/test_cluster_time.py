@@ -68,10 +68,10 @@ def is_present(timestamp):
     return abs(timestamp - now()) < 3_600_000
 
 
-def stamps(server, topic):
-    """The latest timestamp of each batch and marker; fails if the first one is deleted."""
+def stamps(server, topic, offset=0):
+    """The latest timestamp of each batch and marker from an offset; fails if that is deleted."""
     with Wire(server) as wire:
-        row = fetched(wire.ask(fetch(topic)))
+        row = fetched(wire.ask(fetch(topic, offset)))
     assert row.error_code == NONE
     data, found = bytes(row.records), []
     while data:
@@ -129,7 +129,9 @@ def test_a_wrong_clock_dates_no_record_and_limits_no_timestamp(cluster):
         assert append(wrong, "limited", now()) == NONE
         assert append(wrong, "limited", now(days)) == INVALID_TIMESTAMP
         append_marker(wrong, "marked")
-        assert is_present(stamps(wrong, "marked")[-1])
+        # The transaction's record is old, so its segment may be closed before the marker.
+        [marker] = stamps(wrong, "marked", client.end("marked") - 1)
+        assert is_present(marker)
     wrong.clock.shift(0)
     wait_for_retention(wrong)
     for topic, count in (("appended", 2), ("created", 12), ("limited", 2)):
