@@ -3,13 +3,21 @@
 import GroupCore
 import Measuring
 
-/// Measures the processor time of assigning 10,000 partitions to 1,000 members.
+/// Measures the assignors of consumer groups.
 @main
 struct AssignorBenchmarks {
+    private static let help = """
+        usage: bench-groups [--only uniform|range]
+
+        Measures the CPU time in which an assignor of consumer groups assigns 10,000 partitions to
+        1,000 members, without storing the assignment. Each figure is the slowest of three cases:
+        a new group, one new member, and 500 new members. A case is the median of five rounds.
+        """
+
     private static let (partitionCount, memberCount) = (10_000, 1000)
 
     static func main() async throws {
-        try await Arguments().run([
+        try await Arguments(help: help).run([
             ("uniform", { try measure(.uniform) }), ("range", { try measure(.range) }),
         ])
     }

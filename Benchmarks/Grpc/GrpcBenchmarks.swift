@@ -5,13 +5,25 @@ import Foundation
 import Measuring
 
 /// Measures a node's gRPC calls against a server that answers the same messages and does nothing.
-///
-/// Each figure is the ratio of medians of several rounds after one that is not counted; the two
-/// servers take turns. Client and server are processes of their own on the same machine.
 @main
 struct GrpcBenchmarks {
+    private static let help = """
+        usage: bench-grpc [OPTION...]
+
+        Measures a server's start and idle memory, and its gRPC calls beside a server that only
+        echoes the same messages. The loads are unary calls of 64 callers, log.v1's ProduceStream,
+        and the batch stream with records and with encoded batches. Each ratio is that of the
+        medians of the rounds, after one that is not counted. The two servers take turns, and are
+        separate processes on the client's machine.
+
+        --only TEXT  run the loads whose printed name contains TEXT
+        --rounds N   rounds that count (5)
+        --scale X    factor for the loads (1)
+        --dir DIR    where files are written: a disk with 4 GiB free, not a RAM disk (.build)
+        """
+
     static func main() async throws {
-        let arguments = Arguments()
+        let arguments = Arguments(help: help)
         if arguments.all.first == "serve-echo" {
             return try await Task.detached { try await Servers.echo() }.value
         }

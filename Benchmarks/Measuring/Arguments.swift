@@ -6,7 +6,13 @@ internal import Foundation
 public struct Arguments: Sendable {
     public let all = Array(CommandLine.arguments.dropFirst())
 
-    public init() {}
+    /// Prints the help and ends the process if the arguments ask for it.
+    public init(help: String) {
+        guard all.contains("--help") || all.contains("-h") else { return }
+        print(help)
+        print("\nEach result has `ok` or `MISS` and its bound. A miss gives exit status 1.")
+        exit(0)
+    }
 
     /// The value after the name of an option.
     public subscript(name: String) -> String? {

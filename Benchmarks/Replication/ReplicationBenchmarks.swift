@@ -6,12 +6,30 @@ import Logging
 import Measuring
 import PosixDisk
 
-/// Measures three replicas in one process, on real files and with a network of memory, beside a group
-/// of one on the same disk.
+/// Measures three replicas in one process beside a group of one.
 @main
 struct ReplicationBenchmarks {
+    private static let help = """
+        usage: bench-replication [OPTION...]
+
+        Measures three replicas in one process beside a group of one. They have the threads, files
+        and syncs of three servers, on one disk, and send messages through memory.
+
+        alone       batches of 64 KiB to a group of one, beside the bare log. It leaves out the
+                    syncs of checkpoints, which a server runs on another thread.
+        latency     one caller with records of 1 KiB, synced on a majority, beside fdatasync
+        throughput  64 such callers
+        bulk        16 callers with batches of 64 KiB
+        groups      the CPU time of 1,000 idle Raft groups, and the time until all have a leader
+                    after a node is disconnected
+
+        --only NAME  run one measurement
+        --rounds N   rounds that count (5)
+        --dir DIR    where files are written: a disk, not a RAM disk (.build)
+        """
+
     static func main() async throws {
-        let arguments = Arguments()
+        let arguments = Arguments(help: help)
         let root = arguments.directory("cordwood-bench-replication")
         let appends = AppendBenchmarks(root: root, rounds: arguments["--rounds", default: 5])
         let groups = GroupBenchmarks(root: root)

@@ -3,13 +3,33 @@
 import Measuring
 
 /// Measures the storage engine against the plain calls that it is made of.
-///
-/// Each figure is the median of several rounds after one that is not counted; yardstick and engine
-/// take turns, so that both write to equally warm memory.
 @main
 struct StorageBenchmarks {
+    private static let help = """
+        usage: bench-storage [OPTION...]
+
+        Measures the storage engine beside plain file calls. A rate is the median of the rounds,
+        after one that is not counted. Engine and plain calls take turns, so that both write to
+        equally warm memory.
+
+        append   one caller appends batches of 64 KiB without sync, beside pwrite
+        fsync    64 callers append such batches with sync, beside pwrite and fdatasync of 1 MiB
+        records  one caller appends single records of 100 B to an embedded broker, without sync
+        read     reads with checksums from the page cache, beside pread
+        recover  opens a log after a crash, with an unsynced tail
+        open     opens a log of 1,000 segments after a clean stop
+        access   the time that 10,000 access rules add to a request
+        many     the file descriptors of 10,000 open logs with 10 segments each
+
+        --only NAME         run one measurement
+        --rounds N          rounds that count (5)
+        --megabytes N       data of a round (256)
+        --open-gigabytes N  size of the log of `open` (10)
+        --dir DIR           where files are written: a disk, not a RAM disk (.build)
+        """
+
     static func main() async throws {
-        let arguments = Arguments()
+        let arguments = Arguments(help: help)
         let root = arguments.directory("cordwood-bench-storage")
         let rounds = arguments["--rounds", default: 5]
         let bytes = arguments["--megabytes", default: 256] << 20

@@ -80,7 +80,7 @@ class Selection:
         return [self.case(*values) for values in (*matrix, *singles, *fixed)]
 
     def short_cases(self) -> list[Case]:
-        """One client's cases for the targets of speed."""
+        """The cases of --short, for one client."""
         client = self.clients[0]
         matrix = [(kind, client, servers, 1, partitions) for kind, servers, partitions in (
             ("latency", 1, 100), ("latency", 1, 1000), ("speed", 1, 100), ("speed", 1, 1000),
