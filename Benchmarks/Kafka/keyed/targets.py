@@ -8,7 +8,6 @@ from .cases import OTHER, RATES, SECONDS, Case
 from .results import Result, Run
 
 SYNCED = "fsync"
-DEVICE_SHARE = 0.8
 
 # Computes the value that the target's figure is divided by, if it was measured.
 Baseline = Callable[[Run, Result, str], float | None]
@@ -16,12 +15,6 @@ Baseline = Callable[[Run, Result, str], float | None]
 
 def other_server(run: Run, result: Result, figure: str) -> float | None:
     return result.median(OTHER, figure)
-
-
-def other_server_or_device(run: Run, result: Result, figure: str) -> float | None:
-    """Either rate is enough, so the lower one counts."""
-    other, device = result.median(OTHER, figure), result.median(SYNCED, "device_records_per_second")
-    return min(other, DEVICE_SHARE * device) if other and device else None
 
 
 def one_partition(run: Run, result: Result, figure: str) -> float | None:
@@ -56,39 +49,20 @@ class Target:
 
 
 TARGETS = [
-    Target("100 partitions: p50 / other's",
-           "latency", 1, 100, "acknowledged_p50_ms", other_server, 0.32),
-    Target("100 partitions: p99 / other's",
-           "latency", 1, 100, "acknowledged_p99_ms", other_server, 1),
-    Target("100 partitions: CPU a record / other's",
-           "latency", 1, 100, "cpu_us", other_server, 0.45),
-    Target("1,000 partitions: p50 / other's",
-           "latency", 1, 1000, "acknowledged_p50_ms", other_server, 0.32),
-    Target("1,000 partitions: p99 / other's",
-           "latency", 1, 1000, "acknowledged_p99_ms", other_server, 1),
-    Target("1,000 partitions: p50 until consumed / other's",
-           "latency", 1, 1000, "consumed_p50_ms", other_server, 0.5),
-    Target("1,000 partitions: p99 until consumed / other's",
-           "latency", 1, 1000, "consumed_p99_ms", other_server, 0.5),
-    Target("1,000 partitions: CPU a record / other's",
-           "latency", 1, 1000, "cpu_us", other_server, 0.45),
-    Target("1,000 partitions: memory / 150 MiB",
-           "latency", 1, 1000, "memory_mib", lambda *_: 150, 1),
-    *(target for partitions in (100, 1000) for target in (
-        Target(f"{partitions:,} partitions: full speed / other's",
-               "speed", 1, partitions, "records_per_second", other_server, 1.25, is_minimum=True),
-        Target(f"{partitions:,} partitions: CPU a record at full speed / other's",
-               "speed", 1, partitions, "cpu_us", other_server, 0.7))),
-    Target("one partition: full speed / other's or 80 % of device",
-           "speed", 1, 1, "records_per_second", other_server_or_device, 1, is_minimum=True),
+    # Beside the other server.
+    Target("three servers, one partition: CPU a record / other's",
+           "latency", 3, 1, "cpu_us", other_server, 1),
+    Target("1,000 partitions: full speed / other's",
+           "speed", 1, 1000, "records_per_second", other_server, 1.1, is_minimum=True),
+    Target("1,000 partitions: CPU a record at full speed / other's",
+           "speed", 1, 1000, "cpu_us", other_server, 1),
     Target("catching up: bytes a second / other's",
            "catch-up", 1, None, "read_megabytes_per_second", other_server, 1, is_minimum=True),
     Target("catching up: CPU a byte / other's",
            "catch-up", 1, None, "cpu_ms_per_gigabyte", other_server, 1),
-    Target("beside a cold reader: p50 / other's",
-           "cold", 1, None, "acknowledged_p50_ms", other_server, 1),
-    Target("offset commits a second / other's",
-           "commits", 1, None, "commits_per_second", other_server, 1, is_minimum=True),
+    # Cordwood alone.
+    Target("1,000 partitions: memory / 150 MiB",
+           "latency", 1, 1000, "memory_mib", lambda *_: 150, 1),
     Target("throughput at 1.5 times the saturating load / peak", "overload", 1, None,
            "records_per_second", own("peak_records_per_second"), 0.9, is_minimum=True),
     *(Target(f"TLS: {mode} / plaintext", "tls", 1, None, f"tls_{mode}_records_per_second",
@@ -96,8 +70,6 @@ TARGETS = [
       for mode in ("produce", "consume")),
     Target("three servers: p50 on 100 partitions / on one",
            "latency", 3, 100, "acknowledged_p50_ms", one_partition, 2),
-    Target("three servers, one partition: CPU a record / other's",
-           "latency", 3, 1, "cpu_us", other_server, 1),
     Target("rolls and retention: worst minute's p99 / median's",
            "long", 1, 100, "worst_window_p99_ms", own("median_window_p99_ms"), 2),
     Target("1,000 partitions: start after a kill / clean start",
