@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+internal import Bytes
 internal import Disk
 public import Records
 
@@ -16,24 +17,29 @@ extension Log {
         precondition(index >= commitIndex, "entry \(index.next) is committed: \(commitIndex)")
         precondition(index.next >= firstIndex, "entry \(index.next) is gone")
         let cut = try cutPoint(behind: index)
-        try requireEvidenceOfDamage(upTo: index)
+        let damaged = regions.filter { $0.first <= index }
+        // The next start has to find the damage of this one again, so no checkpoint may pass it.
+        let holdsCheckpoint = damaged.contains { !$0.isLate }
+        if holdsCheckpoint, let last = damaged.last { try requireEvidence(of: last, upTo: index) }
         let header: StoreHeader
+        let builder: IndexBuilder
         do throws(FileError) {
             try syncKept(cut)
             // Otherwise a replay would bring the removed entries back.
             header = try raiseGeneration(of: cut.segment)
+            builder = try makeBuilder(of: cut)
         } catch {
             state = .failed(error)
             throw .failed(error)
         }
-        if vouchedIndex > index.next { try writeLowerCheckpoint() }
+        if !holdsCheckpoint, vouchedIndex > index.next || !damaged.isEmpty {
+            try writeCheckpoint(at: cut, after: index, maxTimestamp: builder.maxTimestampOrNone)
+        }
         let keptProducers = try saveProducers(at: cut, after: index)
-        let builder: IndexBuilder
         do throws(FileError) {
             try removeSegments(behind: cut.number)
             try cut.segment.store.truncate(to: cut.position)
             try cut.segment.store.sync()
-            builder = try makeBuilder(of: cut)
         } catch {
             state = .failed(error)
             throw .failed(error)
@@ -69,10 +75,9 @@ extension Log {
     ///
     /// That is a checkpoint which it has to lower, or the frames which it removes. The next start would
     /// take the damage for a torn tail.
-    private func requireEvidenceOfDamage(upTo index: LogIndex) throws(LogError) {
-        guard let region = regions.last(where: { !$0.isLate && $0.first <= index }) else { return }
+    private func requireEvidence(of region: DamagedRegion, upTo index: LogIndex) throws(LogError) {
         guard vouchedIndex <= index.next else { throw .damaged(damage(of: region)) }
-        guard region.needsLaterFrame else { return }
+        guard region.needsLaterFrame || region.isLate else { return }
         guard index > region.last, let kept = try entryReader().find(index),
             kept.frame.durableIndex >= region.last
         else { throw .damaged(damage(of: region)) }
@@ -120,21 +125,26 @@ extension Log {
         try fileSystem.syncDirectory(directory)
     }
 
-    /// Writes a checkpoint that covers only the segments before the first uncommitted entry.
+    /// Writes a checkpoint that covers exactly the kept entries.
     ///
-    /// Further truncations then need no other one, even while a sync with a higher checkpoint is
-    /// running: that checkpoint has another slot and a lower sequence number.
-    private func writeLowerCheckpoint() throws(LogError) {
+    /// With a lower one, a start could take damage among them for a torn tail. A running sync may still
+    /// write a higher one, but that has another slot and a lower sequence number.
+    private func writeCheckpoint(
+        at cut: Cut, after index: LogIndex, maxTimestamp: Timestamp
+    ) throws(LogError) {
         let file = try openCheckpointFile()
-        let reader = entryReader()
-        let header = reader.segment(reader.segmentNumber(of: commitIndex.next)).header
+        // Unless the file `lineage` has this content, a start scans the last segment for it.
+        var kept = termHistory
+        _ = kept.truncate(after: index)
+        let restoresProducers = mirrorEntry.map { $0.index > index && $0.mark.forgetsProducers }
         checkpointSequence += 1
         let checkpoint = Checkpoint(
             sequence: checkpointSequence, group: group, isClean: false,
-            hasProducers: hasProducers || lastCheckpoint?.hasProducers ?? false, term: term,
-            logStartOffset: localStart, segment: header.baseOffset,
-            position: UInt64(StoreHeader.size), nextIndex: header.baseIndex,
-            nextOffset: header.baseOffset, maxTimestamp: .none)
+            hasProducers: hasProducers || lastCheckpoint?.hasProducers == true
+                || restoresProducers == true,
+            termHistoryChecksum: CRC32C.checksum(kept.encoded), term: kept.lastTerm,
+            logStartOffset: localStart, segment: cut.segment.baseOffset, position: cut.position,
+            nextIndex: index.next, nextOffset: cut.offset, maxTimestamp: maxTimestamp)
         do throws(FileError) {
             let slots = try file.bytes(at: 0, count: Checkpoint.fileSize)
             try file.write(

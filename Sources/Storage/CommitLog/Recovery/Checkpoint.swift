@@ -88,6 +88,14 @@ struct Checkpoint: Sendable, Equatable {
     /// The file position of the slot for a sequence number.
     static func slotPosition(_ sequence: UInt64) -> UInt64 { (sequence % 2) * UInt64(slotSize) }
 
+    /// Whether all bytes before a frame were synced before this checkpoint was written.
+    func covers(bytesBefore frame: FrameHeader, at start: UInt64, in store: StoreHeader) -> Bool {
+        guard frame.firstIndex <= nextIndex else { return false }
+        guard store.baseOffset == segment else { return store.baseOffset < segment }
+        // A position right after the header may have been recorded before the store existed.
+        return start <= position && position > UInt64(StoreHeader.size)
+    }
+
     /// The file position of the slot for a checkpoint that covers less than its predecessor.
     ///
     /// It is never the slot of the last such checkpoint: if a crash tears the write, that one has

@@ -52,6 +52,7 @@ extension LogRecovery {
         guard durable.index < gap.next else { return true }
         // A damaged mark or head outside of all regions stays, as a break before the next entry.
         let after = gap.beforeRun.map { runs[$0] }
+        if after?.followsSyncedBytes == true { return true }
         let endsInHead = (after.map { found[$0.firstSegment] } ?? found.last).map {
             $0.store.header.baseIndex == gap.next
                 && after?.start ?? $0.tailEnd > UInt64(StoreHeader.size)

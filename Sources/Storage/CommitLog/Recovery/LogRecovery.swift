@@ -454,7 +454,10 @@ struct LogRecovery {
                 firstSegment: segment, lastSegment: segment, start: position, end: end,
                 firstIndex: firstIndex, firstOffset: frame.baseOffset, nextIndex: after.index,
                 nextOffset: after.offset, durableIndex: frame.durableIndex, term: frame.term,
-                followsFlaw: isBroken, firstTerm: frame.term))
+                followsFlaw: isBroken,
+                followsSyncedBytes: checkpoint?.covers(
+                    bytesBefore: frame, at: position, in: found[segment].store.header) == true,
+                firstTerm: frame.term))
         return true
     }
 

@@ -22,6 +22,8 @@ struct FrameRun: Sendable, Equatable {
     var term: Term
     /// Invalid bytes precede the run.
     var followsFlaw = false
+    /// The run begins at or before the checkpoint's position, so the bytes before it were synced.
+    var followsSyncedBytes = false
     /// The term of its first frame.
     var firstTerm = Term.zero
 }
@@ -86,7 +88,7 @@ struct RecoveryVerdict: Sendable, Equatable {
                     // The invalid bytes contain no offsets: they were a mark or a head. If this
                     // frame was durable, so were they, and this is damage; otherwise a power
                     // failure may have caused it.
-                    guard evidence[number] >= run.firstIndex else {
+                    guard evidence[number] >= run.firstIndex || run.followsSyncedBytes else {
                         discarded.append(contentsOf: number..<runs.count)
                         break
                     }

@@ -169,4 +169,91 @@ struct DamageEvidenceTests {
         #expect(try started("ee|/", damaged: [1, 2], recorded: 2).isReadOnly)
         #expect(try !started("ee|/", damaged: [1], recorded: 2).isReadOnly)
     }
+
+    /// Commits and damages an entry of an open log's first store, and lets a check find it.
+    private func findDamage(in index: LogIndex, of harness: ReplicaHarness) throws {
+        let (log, store) = (harness.log, LogHarness.store(0))
+        log.commit(upTo: index)
+        let position = try #require(try log.entryReader().find(index)).position
+        harness.disk.flipBit(store, at: Int(position) + FrameHeader.size + 30)
+        let finding = try log.apply(#require(log.check(ofStore: store)).run())
+        try #require(finding == .damaged([.init(first: index, last: index, termsAreKnown: true)]))
+    }
+
+    /// Expects that a power failure at any step of a truncation leaves the kept entries.
+    private func expectKept(upTo index: LogIndex, in make: () throws -> ReplicaHarness) throws {
+        for calls in 1...100 {
+            let harness = try make()
+            try harness.disk.syncDirectory("/")
+            harness.disk.crashAfter(calls: calls)
+            do {
+                try harness.log.truncate(after: index)
+            } catch {
+                try #require(harness.disk.isStopped, "\(error)")
+            }
+            let isComplete = !harness.disk.isStopped
+            harness.disk.crash()
+            let log = try harness.reopened().log
+            try #require(log.lastIndex >= index && !log.isReadOnly, "call \(calls)")
+            if isComplete { return }
+        }
+        Issue.record("the truncation has more steps than were tried")
+    }
+
+    @Test("outlasts a truncation if it was found after the start", arguments: [true, false])
+    func foundLate(hasCheckpoint: Bool) throws {
+        try expectKept(upTo: LogIndex(3)) {
+            let harness = try written("eee|e")
+            harness.log.checkpointIsDue = hasCheckpoint
+            try harness.log.sync()
+            try findDamage(in: LogIndex(2), of: harness)
+            return harness
+        }
+    }
+
+    @Test("outlasts a truncation if nothing has found it", arguments: 1...3)
+    func notFound(frame: Int) throws {
+        try expectKept(upTo: LogIndex(3)) {
+            let harness = try written("e|/eee")
+            let store = LogHarness.store(1)
+            let bytes = try #require(harness.disk.contents(store))
+            // The first frame is the head.
+            let starts = bytes.indices.filter { bytes[$0...].starts(with: "CWF1".utf8) }
+            harness.disk.flipBit(store, at: starts[frame - 1] + FrameHeader.size + 5)
+            return harness
+        }
+    }
+
+    @Test("refuses that truncation while earlier damage holds the checkpoint back")
+    func foundLateBehindDamage() throws {
+        let stopped = try written("e|e|eee|e")
+        let frames = try stopped.stopWithoutCheckpoint()
+        stopped.disk.flipBit(frames[0].store, at: frames[0].position)
+        let harness = try stopped.reopened()
+        try findDamage(in: LogIndex(4), of: harness)
+        #expect(throws: LogError.self) { try harness.log.truncate(after: LogIndex(5)) }
+        harness.disk.crash()
+        #expect(try harness.reopened().log.lastIndex == LogIndex(6))
+    }
+
+    @Test(
+        "cuts no entry behind a head that the checkpoint covers",
+        arguments: [ProducerSnapshot.name, TermHistoryRecovery.name])
+    func headBeforeCheckpoint(lost: String) throws {
+        let harness = try ReplicaHarness.leading()
+        harness.log.put(ProducerHarness.batch(sequence: 0))
+        try harness.log.roll(now: ReplicaHarness.now)
+        harness.log.checkpointIsDue = true
+        try harness.log.sync()
+        try harness.append(1..<2)
+        try harness.log.sync()
+        harness.disk.crash()
+        harness.disk.erase(LogHarness.directory + "/" + lost)
+        harness.disk.flipBit(LogHarness.store(1), at: StoreHeader.size)
+        for _ in 0..<2 {
+            let log = try harness.reopened().log
+            #expect(log.lastIndex == LogIndex(3) && !log.isReadOnly)
+            harness.disk.crash()
+        }
+    }
 }
