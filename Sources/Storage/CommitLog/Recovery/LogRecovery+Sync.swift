@@ -16,7 +16,7 @@ extension LogRecovery.Result {
     ///
     /// - entries covered by a frame, the checkpoint or the owner, and the names of their stores:
     ///   these are only covered after store and directory were synced;
-    /// - later entries: ``LogRecovery/renewTail(after:before:last:end:)`` has secured them;
+    /// - later entries: ``LogRecovery/renewTail(_:last:end:)`` has secured them;
     /// - new segments and truncated tails: both are synced immediately.
     ///
     /// The exception is the log start offset: it may come from a checkpoint that is only in the

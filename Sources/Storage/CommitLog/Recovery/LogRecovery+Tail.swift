@@ -9,9 +9,8 @@ extension LogRecovery {
     ///
     /// Where the disk cannot be shown to have their end, they are copied: usually just the last segment,
     /// up to `segmentBytes`. A log without such entries is not changed.
-    mutating func renewTail(
-        after durable: LogIndex, before nextIndex: LogIndex, last: Int, end: UInt64
-    ) throws(LogError) {
+    mutating func renewTail(_ verdict: RecoveryVerdict, last: Int, end: UInt64) throws(LogError) {
+        let (durable, nextIndex) = (verdict.durableIndex, verdict.nextIndex)
         guard startSegment <= last, last < found.count else { return }
         // A scan from before the checkpoint of a clean stop has found nothing after it.
         if let checkpoint, checkpoint.isClean, checkpoint.nextIndex == nextIndex,
@@ -35,10 +34,39 @@ extension LogRecovery {
                 try source.secure(Self.ranges(from..<limit, of: source))
                     ? source : try source.renew(upTo: limit, in: directory, on: fileSystem)
             }
+            try onDisk { [self] () throws(FileError) in
+                try requireScanned(verdict.kept.map { runs[$0] }, in: number, from: from)
+            }
             isRenewed = true
         }
         guard isRenewed else { return }
         try onDisk { () throws(FileError) in try fileSystem.syncDirectory(directory) }
+    }
+
+    /// Throws unless a secured store still has what the scan has found from a position on.
+    ///
+    /// After a failed sync, the kernel may drop pages that never reached the disk at any time. The next
+    /// start then finds a torn tail.
+    private func requireScanned(_ kept: [FrameRun], in number: Int, from: UInt64) throws(FileError)
+    {
+        let store = found[number].store
+        let lost = FileError(.read, store.path, code: 0, reason: .inputOutput)
+        if from == 0, !store.headerIsRebuilt {
+            let bytes = try store.file.bytes(at: 0, count: StoreHeader.size)
+            // The kind of the flaw does not matter.
+            guard (try? StoreHeader(checking: bytes, group: survey.group)) != nil else {
+                throw lost
+            }
+        }
+        for run in kept where run.firstSegment <= number && number <= run.lastSegment {
+            let start = run.firstSegment == number ? run.start : UInt64(StoreHeader.size)
+            let scanner = StoreScanner(
+                store.file, group: survey.group, salt: store.header.salt, from: max(start, from),
+                end: run.lastSegment == number ? run.end : found[number].end)
+            while scanner.position < scanner.end {
+                guard case .frame = try scanner.next() else { throw lost }
+            }
+        }
     }
 
     /// The position of the first frame that may not be durable, or of the marks before it.

@@ -561,8 +561,7 @@ extension LogRecovery {
             }
         }
         if !isDamaged, !report.wasClean {
-            try renewTail(
-                after: verdict.durableIndex, before: verdict.nextIndex, last: last, end: lastEnd)
+            try renewTail(verdict, last: last, end: lastEnd)
         }
         let closed = try closedSegments(before: last)
         if isDamaged, !found.indices.contains(last), let damage = report.damages.first,

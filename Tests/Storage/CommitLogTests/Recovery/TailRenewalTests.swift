@@ -100,4 +100,36 @@ struct TailRenewalTests {
         #expect(!third.log.recovery.checkpointWasLost)
         #expect(try third.numbers() == Array(0..<5))
     }
+
+    /// Turns bytes of the first store into zeros when a start removes a file, which follows its scan.
+    private struct Reclaiming: ForwardingFileSystem {
+        let disk: SimulatedFileSystem
+        let range: Range<Int>
+        var base: any FileSystem { disk }
+
+        func remove(_ path: String) throws(FileError) {
+            disk.mutate(LogHarness.store(0)) {
+                $0.replaceSubrange(range, with: repeatElement(0, count: range.count))
+            }
+            try disk.remove(path)
+        }
+    }
+
+    @Test("is not committed if the cache loses a part of it after the scan")
+    func reclaimed() throws {
+        let disk = try failedDisk(size: 20)
+        let bytes = try #require(disk.contents(LogHarness.store(0)))
+        let start = try #require(
+            bytes.indices.first { bytes[$0...].starts(with: "record 15".utf8) })
+        _ = try disk.open(LogHarness.directory + "/rewrite.new", .create)
+        #expect(throws: LogError.self) {
+            try Log(
+                directory: LogHarness.directory, group: LogHarness.group,
+                on: Reclaiming(disk: disk, range: start..<(start + 9)), settings: LogSettings(),
+                now: Timestamp(milliseconds: 1_000_000), seed: 2)
+        }
+        let harness = try LogHarness(disk: disk, seed: 3)
+        #expect(harness.log.recovery.damages.isEmpty)
+        #expect(try harness.numbers() == Array(0..<15))
+    }
 }
