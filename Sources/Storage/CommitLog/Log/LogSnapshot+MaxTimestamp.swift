@@ -51,7 +51,7 @@ extension LogSnapshot {
                 guard segment.maxTimestamp >= best.frame.maxTimestamp else { break }
                 if segment.maxTimestamp == best.frame.maxTimestamp, number > bestNumber { continue }
             }
-            guard let candidate = try batchWithMaxTimestamp(in: segment, from: start) else {
+            guard let candidate = try batchWithMaxTimestamp(inSegment: number, from: start) else {
                 continue
             }
             if let best, candidate.frame.maxTimestamp < best.frame.maxTimestamp { continue }
@@ -69,30 +69,30 @@ extension LogSnapshot {
     /// The same within one segment: uses the time index, or scans all frame headers if the batch
     /// with the segment's highest timestamp cannot be read.
     private func batchWithMaxTimestamp(
-        in segment: Segment, from start: Offset
+        inSegment number: Int, from start: Offset
     ) throws(LogError) -> Candidate? {
+        let segment = segment(number)
         let location = try onDisk { () throws(FileError) in
             try segment.location(of: segment.maxTimestamp)
         }
-        let found = try highest(in: segment, from: location.position, start)
+        let found = try highest(inSegment: number, from: location.position, start)
         if let found, found.frame.maxTimestamp == segment.maxTimestamp { return found }
-        return try highest(in: segment, from: UInt64(StoreHeader.size), start)
+        return try highest(inSegment: number, from: UInt64(StoreHeader.size), start)
     }
 
     /// The first batch with the highest timestamp from a position on.
     ///
     /// Stops at the first batch that has the segment's highest timestamp.
     private func highest(
-        in segment: Segment, from position: UInt64, _ start: Offset
+        inSegment number: Int, from position: UInt64, _ start: Offset
     ) throws(LogError) -> Candidate? {
-        var walk = EnvelopeWalk(segment, from: position)
+        let segment = segment(number)
+        var walk = BatchWalk(self, segment: number, from: position)
         var best: Candidate?
-        while let frame = try walk.nextBatch(), frame.endOffset <= highWatermark {
+        while let (frame, payload) = try walk.nextBatch(), frame.endOffset <= highWatermark {
             guard frame.endOffset > start, !frame.isEmptied else { continue }
             if let best, best.frame.maxTimestamp >= frame.maxTimestamp { continue }
-            let candidate = Candidate(
-                frame: frame, position: walk.position - UInt64(frame.payloadLength),
-                segment: segment)
+            let candidate = Candidate(frame: frame, position: payload, segment: segment)
             if try isMarker(candidate) { continue }
             best = candidate
             if frame.maxTimestamp >= segment.maxTimestamp { break }
@@ -100,15 +100,23 @@ extension LogSnapshot {
         return best
     }
 
+    /// Whether a batch is a sound marker; a damaged one stays a candidate, so that its read fails.
     private func isMarker(_ candidate: Candidate) throws(LogError) -> Bool {
-        guard candidate.frame.recordCount == 1, candidate.frame.baseOffset < markersEnd else {
-            return false
+        let (frame, store) = (candidate.frame, candidate.segment.store)
+        guard frame.recordCount == 1, frame.baseOffset < markersEnd else { return false }
+        func bytes(_ count: Int) throws(LogError) -> [UInt8] {
+            try onDisk { () throws(FileError) in
+                try store.bytes(at: candidate.position, count: count)
+            }
         }
-        let bytes = try onDisk { () throws(FileError) in
-            try candidate.segment.store.bytes(at: candidate.position, count: BatchHeader.size)
-        }
-        guard bytes.count == BatchHeader.size else { return false }
-        return unsafe bytes.withUnsafeBytes { unsafe BatchHeader(reading: $0).attributes.isControl }
+        let header = try bytes(BatchHeader.size)
+        guard header.count == BatchHeader.size,
+            unsafe header.withUnsafeBytes({ unsafe BatchHeader(reading: $0).attributes.isControl })
+        else { return false }
+        let payload = try bytes(frame.payloadLength)
+        guard payload.count == frame.payloadLength else { return false }
+        // The kind of the flaw does not matter.
+        return unsafe payload.withUnsafeBytes { (try? unsafe frame.check(payload: $0)) != nil }
     }
 
     /// The first record with the highest timestamp among a batch's records that are not deleted.

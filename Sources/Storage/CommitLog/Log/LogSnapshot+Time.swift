@@ -15,36 +15,30 @@ extension LogSnapshot {
         atOrAfter timestamp: Timestamp, inflatedSizeMax: Int
     ) throws(LogError) -> (offset: Offset, timestamp: Timestamp)? {
         for number in 0..<segmentCount {
-            let segment = segment(number)
-            guard segment.maxTimestamp >= timestamp else { continue }
+            guard segment(number).maxTimestamp >= timestamp else { continue }
             let found = try firstRecord(
-                atOrAfter: timestamp, in: segment, inflatedSizeMax: inflatedSizeMax)
+                atOrAfter: timestamp, inSegment: number, inflatedSizeMax: inflatedSizeMax)
             if let found { return found }
         }
         return nil
     }
 
     private func firstRecord(
-        atOrAfter timestamp: Timestamp, in segment: Segment, inflatedSizeMax: Int
+        atOrAfter timestamp: Timestamp, inSegment number: Int, inflatedSizeMax: Int
     ) throws(LogError) -> (offset: Offset, timestamp: Timestamp)? {
+        let segment = segment(number)
         let location = try onDisk { () throws(FileError) in try segment.location(of: timestamp) }
-        let scanner = StoreScanner(
-            segment.store, group: segment.header.group, salt: segment.header.salt,
-            from: location.position, end: segment.size)
-        while true {
-            let item = try onDisk { () throws(FileError) in
-                try scanner.next(checkingPayloads: false)
+        var walk = BatchWalk(self, segment: number, from: location.position)
+        while let (frame, position) = try walk.nextBatch() {
+            guard frame.maxTimestamp >= timestamp, frame.endOffset > logStartOffset else {
+                continue
             }
-            guard case .frame(let frame) = item else { return nil }
-            guard frame.kind == .batch, frame.maxTimestamp >= timestamp,
-                frame.endOffset > logStartOffset
-            else { continue }
             guard frame.endOffset <= highWatermark else { return nil }
-            let position = scanner.position - UInt64(frame.payloadLength)
             let found = try firstRecord(
                 atOrAfter: timestamp, of: frame, at: position, in: segment, inflatedSizeMax)
             if let found { return found }
         }
+        return nil
     }
 
     private func firstRecord(
