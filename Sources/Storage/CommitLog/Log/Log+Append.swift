@@ -61,6 +61,7 @@ extension Log {
             result.outcomes.removeLast(result.outcomes.count - settled)
             result.controlEntries.removeAll { $0.position >= settled }
         }
+        evictProducers()
         if settings.commitRule == .whenWritten, state == .open { highWatermark = nextOffset }
         return result
     }

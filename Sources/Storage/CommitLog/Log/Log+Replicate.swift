@@ -72,6 +72,7 @@ extension Log {
             if let before { producers = before }
             throw error
         }
+        evictProducers()
         for entry in entries {
             switch entry.kind {
             case .configuration: termHistory.noteConfiguration(entry.payload.array, at: index)

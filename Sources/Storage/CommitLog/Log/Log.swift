@@ -170,7 +170,7 @@ public final class Log {
         var recovery = try LogRecovery(
             directory: directory, group: group, fileSystem: fileSystem, settings: settings,
             vouched: vouched, now: now, seed: seed)
-        let result = try recovery.run()
+        let (result, history) = try recovery.runWithTermHistory()
         self.directory = directory
         self.group = group
         self.fileSystem = fileSystem
@@ -187,11 +187,7 @@ public final class Log {
         tail = UncommittedTail(firstIndex: result.nextIndex)
         let segments =
             result.closed + [result.active.view(in: directory, on: fileSystem, isClosed: false)]
-        termHistory =
-            settings.commitRule == .byCaller
-            ? try TermHistoryRecovery(
-                directory: directory, fileSystem: fileSystem, segments: segments
-            ).run(after: result, isOnlyCopy: !settings.isMended) : TermHistory()
+        termHistory = history
         term = settings.commitRule == .byCaller ? termHistory.lastTerm : result.term
         (syncedIndex, flushedIndex) = (result.durableIndex, result.durableIndex)
         syncedOffset = result.durableOffset

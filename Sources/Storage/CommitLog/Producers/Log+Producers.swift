@@ -142,7 +142,24 @@ extension Log {
         var recovery = producerRecovery(from: leaving + kept, before: index.next)
         recovery.readOnlyEnd = cut.offset
         let replayed = try recovery.run(settlingThrough: commitIndex).producers
-        return removesMark ? replayed : producers.truncated(at: cut.offset, refilledFrom: replayed)
+        guard !removesMark else { return replayed }
+        return producers.truncated(at: cut.offset, refilledFrom: replayed) { offset in
+            // A batch that cannot be read counts as damaged.
+            (try? Self.isDamaged(batchAt: offset, in: recovery.segments)) ?? true
+        }
+    }
+
+    /// Whether a batch has a valid frame header and a damaged payload; false if it is deleted.
+    private static func isDamaged(
+        batchAt offset: Offset, in segments: [Segment]
+    ) throws(LogError) -> Bool {
+        guard let segment = segments.last(where: { $0.baseOffset <= offset }) else { return false }
+        let location = try onDisk { () throws(FileError) in try segment.location(of: offset) }
+        var walk = EnvelopeWalk(segment, from: location.position)
+        while let frame = try walk.nextBatch(), frame.baseOffset <= offset {
+            if frame.baseOffset == offset { return try walk.payload(of: frame) == nil }
+        }
+        return false
     }
 
     /// Removes the snapshot of a truncation, if the checkpoint of a later sync does not need it.

@@ -108,7 +108,7 @@ struct ProducerRecovery {
         let found = try ProducerSnapshot.read(
             name, in: directory, on: fileSystem, group: group, limits: limits)
         guard let snapshot = found else { return nil }
-        guard fits(snapshot) else {
+        guard snapshot.fits(segments, before: nextIndex, termHistory) else {
             guard readOnlyEnd == nil else { return nil }
             // Remove a snapshot that is ahead of the log, since it would look valid once the log
             // has grown.
@@ -119,27 +119,6 @@ struct ProducerRecovery {
         return snapshot
     }
 
-    /// Whether the log contains all entries that a snapshot covers, and all batches after them.
-    private func fits(_ snapshot: ProducerSnapshot) -> Bool {
-        guard snapshot.nextIndex <= nextIndex else { return false }
-        // Entries with the same index and term are identical (Raft section 5.3). Otherwise the
-        // snapshot covers entries that were truncated.
-        if let term = snapshot.lastTerm, term > .zero,
-            term != termHistory.term(at: snapshot.nextIndex.previous)
-        {
-            return false
-        }
-        guard let segment = segments.first(where: { $0.baseOffset >= snapshot.segment }) else {
-            return false
-        }
-        // If retention removed the segment, the snapshot has to cover all records in it: an outdated
-        // sequence number would have the producer's next batch refused.
-        return segment.baseOffset == snapshot.segment
-            ? snapshot.position <= segment.size && !segment.isCleaned
-            : segment.header.baseIndex >= snapshot.nextIndex
-                && segment.baseOffset == snapshot.nextOffset
-    }
-
     @discardableResult
     private func replay(
         onto tables: inout Tables, from start: Start, producersFrom recent: Offset,
@@ -148,11 +127,12 @@ struct ProducerRecovery {
         let now = tables.producers.latestUse ?? now
         var (index, offset) = (start.index, max(start.offset, tables.transactions.aborted.end))
         var (lost, gapsEnd) = (LostMarkers(), Offset.zero)
-        func noteLoss(before next: LogIndex, _ nextOffset: Offset, _ table: TransactionTable) {
+        func noteLoss(before next: LogIndex, _ nextOffset: Offset, _ tables: inout Tables) {
             guard next > index else { return }
             lost.noteLoss(
                 entryCount: next.distance(from: index),
-                offsetCount: nextOffset.distance(from: offset), in: table)
+                offsetCount: nextOffset.distance(from: offset), in: tables.transactions)
+            noteLostMarks(in: index..<next, before: nextOffset, &tables)
         }
         for segment in segments where segment.baseOffset >= start.segment {
             let from = segment.baseOffset == start.segment ? start.position : 0
@@ -169,9 +149,9 @@ struct ProducerRecovery {
                     gapsEnd = frame.endOffset
                     continue
                 }
-                noteLoss(before: frame.index, frame.baseOffset, tables.transactions)
+                noteLoss(before: frame.index, frame.baseOffset, &tables)
                 (index, offset) = (frame.nextIndex, frame.endOffset)
-                if frame.kind == .state { try Self.note(state: frame, of: walk, in: &tables) }
+                if frame.kind == .state { try note(state: frame, of: walk, in: &tables) }
                 let isRecent = segment.baseOffset >= recent
                 var header = frame.kind == .batch ? try walk.batchHeader(of: frame) : nil
                 if header?.continues(tables, in: frame, checksSequence: isRecent) == false,
@@ -187,16 +167,17 @@ struct ProducerRecovery {
                 }
                 tables.transactions.settle(through: committed)
                 guard let header, header.isOfProducer, isRecent else { continue }
-                tables.producers.note(header, at: frame.baseOffset, now: now) {
-                    [transactions = tables.transactions] in transactions.openEntry(of: $0) != nil
-                }
+                tables.producers.note(header, at: frame.baseOffset, now: now)
                 tables.producers.commit()
+                tables.producers.evict { [open = tables.transactions] in
+                    open.openEntry(of: $0) != nil
+                }
             }
             if walk.hasSkipped {
                 try noteDamage(in: segment, at: walk.position, tables.transactions)
             }
         }
-        noteLoss(before: nextIndex, max(offset, gapsEnd, readOnlyEnd ?? .zero), tables.transactions)
+        noteLoss(before: nextIndex, max(offset, gapsEnd, readOnlyEnd ?? .zero), &tables)
         lost.finish(at: nextIndex.previous, offset, in: &tables.transactions)
         tables.transactions.settle(through: committed)
         return lost.hidden
@@ -220,14 +201,29 @@ struct ProducerRecovery {
     }
 
     /// Forgets the producers of a mirror's source, if the state says so.
-    private static func note(
+    private func note(
         state frame: FrameHeader, of walk: EnvelopeWalk, in tables: inout Tables
     ) throws(LogError) {
-        guard try walk.payload(of: frame).flatMap(MirrorMark.init)?.forgetsProducers == true else {
-            return
+        guard let payload = try walk.payload(of: frame) else {
+            let indexes = frame.index..<frame.nextIndex
+            return noteLostMarks(in: indexes, before: frame.baseOffset, &tables)
         }
+        Self.note(StateEntry(index: frame.index, payload: payload), frame.baseOffset, in: &tables)
+    }
+
+    /// Takes the marks among unreadable entries from the term history, which always has a mirror's seal.
+    private func noteLostMarks(
+        in indexes: Range<LogIndex>, before offset: Offset, _ tables: inout Tables
+    ) {
+        for state in termHistory.states where indexes.contains(state.index) && state.isInPlace {
+            Self.note(state, offset, in: &tables)
+        }
+    }
+
+    private static func note(_ state: StateEntry, _ offset: Offset, in tables: inout Tables) {
+        guard MirrorMark(payload: state.payload)?.forgetsProducers == true else { return }
         tables.producers = ProducerTable(limits: tables.producers.limits)
-        tables.transactions.abortAll(at: frame.index, frame.baseOffset)
+        tables.transactions.abortAll(at: state.index, offset)
     }
 
     /// Notes an entry's part in a transaction; returns `false` for a damaged `begin` entry or marker.
@@ -268,6 +264,22 @@ struct ProducerRecovery {
 }
 
 extension ProducerSnapshot {
+    /// Whether a log contains all entries that the snapshot covers, and all batches after them.
+    func fits(_ segments: [Segment], before end: LogIndex, _ termHistory: TermHistory) -> Bool {
+        guard nextIndex <= end else { return false }
+        // Entries with the same index and term are identical (Raft section 5.3). Otherwise the
+        // snapshot covers entries that were truncated.
+        if let lastTerm, lastTerm > .zero, lastTerm != termHistory.term(at: nextIndex.previous) {
+            return false
+        }
+        guard let first = segments.first(where: { $0.baseOffset >= segment }) else { return false }
+        // If retention removed the segment, the snapshot has to cover all records in it: an outdated
+        // sequence number would have the producer's next batch refused.
+        return first.baseOffset == segment
+            ? position <= first.size && !first.isCleaned
+            : first.header.baseIndex >= nextIndex && first.baseOffset == nextOffset
+    }
+
     /// Reads the snapshot of a log; `nil` if it is missing or damaged.
     static func read(
         _ name: String = name, in directory: String, on fileSystem: any FileSystem, group: UInt64,

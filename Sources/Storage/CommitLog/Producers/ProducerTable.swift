@@ -8,8 +8,8 @@ internal import Records
 /// slotIndices: id ──▶ slot      linked slots:  oldest ⇄ … ⇄ newest      journal: previous slots
 /// ```
 ///
-/// Owned by the log. When the table is full, the producer that has been idle the longest is
-/// removed; like a new producer, it may then continue with any sequence number.
+/// Owned by the log. When the table is overfull, the producer that has been idle the longest is
+/// evicted; like a new producer, it may then continue with any sequence number.
 ///
 /// Batches are recorded before they are written, so that the batches of one write are checked
 /// against each other; ``undo()`` reverts them if the write fails.
@@ -32,7 +32,6 @@ struct ProducerTable: Sendable {
 
     /// The state of a slot before a batch was recorded.
     private struct Entry: Sendable {
-        var id: Int64
         var slotIndex: Int32
         /// `nil` if the producer was new.
         var window: ProducerWindow?
@@ -80,12 +79,25 @@ struct ProducerTable: Sendable {
 
     /// The table without the batches from an offset on.
     ///
-    /// - Parameter replayed: The table by the frames before that offset.
-    func truncated(at offset: Offset, refilledFrom replayed: ProducerTable) -> ProducerTable {
+    /// - Parameters:
+    ///   - replayed: The table by the frames before that offset, whose batch headers are not verified.
+    ///   - offset: The first offset that is removed.
+    ///   - isDamaged: Whether the batch at an offset is damaged.
+    func truncated(
+        at offset: Offset, refilledFrom replayed: ProducerTable, isDamaged: (Offset) -> Bool
+    ) -> ProducerTable {
         var table = ProducerTable(limits: limits)
         visit { id, window in
             var window = window
-            window.truncate(at: offset, refillingFrom: replayed.window(of: id))
+            var refill = replayed.window(of: id)
+            // The last batch decides on the next one, and a damaged one may be another producer's. The
+            // producer repeats none of these batches, so it is safe to forget.
+            if window.batch(0).baseOffset >= offset, let last = refill?.newest,
+                isDamaged(last.baseOffset)
+            {
+                refill = nil
+            }
+            window.truncate(at: offset, refillingFrom: refill)
             if window.count > 0 { table.linkNewest(table.insert(id, window)) }
         }
         return table
@@ -97,28 +109,17 @@ struct ProducerTable: Sendable {
         return slots[Int(slotIndex)].window.judge(header)
     }
 
-    /// Records a batch that is about to be written.
-    ///
-    /// - Parameter isKept: Whether a producer must not be removed to make room.
-    mutating func note(
-        _ header: BatchHeader, at baseOffset: Offset, now: Timestamp,
-        keeping isKept: (Int64) -> Bool = { _ in false }
-    ) {
+    /// Records a batch that is about to be written; the table may then exceed its limit.
+    mutating func note(_ header: BatchHeader, at baseOffset: Offset, now: Timestamp) {
         let slotIndex: Int32
         if let known = slotIndices[header.producerID] {
             slotIndex = known
-            journal.append(
-                Entry(
-                    id: header.producerID, slotIndex: slotIndex,
-                    window: slots[Int(slotIndex)].window))
+            journal.append(Entry(slotIndex: slotIndex, window: slots[Int(slotIndex)].window))
             unlink(slotIndex)
         } else {
-            while count >= limits.producersMax, let idle = oldestSlot(unless: isKept) {
-                remove(idle)
-            }
             slotIndex = insert(
                 header.producerID, ProducerWindow(epoch: header.producerEpoch, lastUse: now))
-            journal.append(Entry(id: header.producerID, slotIndex: slotIndex, window: nil))
+            journal.append(Entry(slotIndex: slotIndex, window: nil))
         }
         slots[Int(slotIndex)].window.note(
             header, at: baseOffset, now: now, batchesMax: limits.batchesMax)
@@ -133,8 +134,6 @@ struct ProducerTable: Sendable {
     /// Reverts the batches recorded since the last ``commit()``, because the write failed.
     mutating func undo() {
         while let entry = journal.popLast() {
-            // Another producer may have taken the slot since.
-            guard slotIndices[entry.id] == entry.slotIndex else { continue }
             if var window = entry.window {
                 // The producer is active, so its last use and its position in the list stay.
                 window.lastUse = slots[Int(entry.slotIndex)].window.lastUse
@@ -142,6 +141,14 @@ struct ProducerTable: Sendable {
             } else {
                 remove(entry.slotIndex)
             }
+        }
+    }
+
+    /// Removes the producers beyond the limit, except the newest one and those that have to be kept.
+    mutating func evict(keeping isKept: (Int64) -> Bool = { _ in false }) {
+        assert(journal.isEmpty, "an eviction within a write")
+        while count > limits.producersMax, let idle = oldestSlot(unless: isKept), idle != newest {
+            remove(idle)
         }
     }
 

@@ -58,6 +58,10 @@ struct LogRecovery {
         var isUsable = true
     }
 
+    /// The producers' snapshot by which the start of the scan was chosen.
+    var snapshot: ProducerSnapshot?
+    /// Whether an earlier run has found that the snapshot does not fit the log.
+    var ignoresSnapshot = false
     var found: [Found] = []
     private(set) var runs: [FrameRun] = []
     private(set) var startSegment = 0
@@ -226,25 +230,6 @@ struct LogRecovery {
         guard let checksum = checkpoint?.termHistoryChecksum else { return false }
         return try TermHistoryRecovery(directory: directory, fileSystem: fileSystem, segments: [])
             .readFile(checksum) == nil
-    }
-
-    /// The first store that a replica replays for its producers although the checkpoint covers it.
-    ///
-    /// The scan begins there, since a damaged frame may be its producer's latest batch.
-    private func firstReplayedStore(before checkpoint: Checkpoint) throws(LogError) -> Int? {
-        guard settings.isMended, checkpoint.hasProducers else { return nil }
-        let snapshot = try onDisk { () throws(FileError) in
-            try ProducerSnapshot.read(
-                in: directory, on: fileSystem, group: survey.group, limits: settings.producerLimits)
-        }
-        let first = survey.firstStoreAfterHoles(below: checkpoint.logStartOffset)
-        guard let snapshot else { return first }
-        let number = survey.stores.firstIndex {
-            $0.header.baseOffset == snapshot.segment && $0.fileSize >= snapshot.position
-                && $0.header.cleaned == nil
-        }
-        guard let number else { return first }
-        return snapshot.nextIndex < checkpoint.nextIndex ? max(number, first) : nil
     }
 
     /// Chooses the position where the scan begins.

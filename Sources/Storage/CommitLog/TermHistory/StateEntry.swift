@@ -28,6 +28,9 @@ struct StateEntry: Sendable, Equatable {
 
     var tag: Tag? { Tag(rawValue: payload[0]) }
 
+    /// Whether ``index`` is that of the entry, which ends the version, and not that of a later snapshot.
+    var isInPlace: Bool { payload[9..<17].reduce(0) { $0 << 8 | UInt64($1) } == index.rawValue }
+
     /// Whether this version is lower than that of another state.
     func precedes(_ other: StateEntry) -> Bool {
         payload[1..<17].lexicographicallyPrecedes(other.payload[1..<17])

@@ -156,9 +156,16 @@ extension Log {
             unsafe transactions.note(batch: batch, at: index, offset)
         }
         guard header.isOfProducer else { return }
-        producers.note(header, at: offset, now: producerTime) {
-            transactions.openEntry(of: $0) != nil
-        }
+        producers.note(header, at: offset, now: producerTime)
+    }
+
+    /// Forgets the producers beyond the limit, except those with an open transaction.
+    ///
+    /// Runs only after an append, whose caller may rely on ``knowsSequence(for:)`` for all its batches.
+    func evictProducers() {
+        guard producers.count > producers.limits.producersMax else { return }
+        producers.evict { transactions.openEntry(of: $0) != nil }
+        producerShare?.count = producers.count
     }
 
     /// Forgets idle producers, except those with an open transaction.

@@ -141,4 +141,21 @@ struct MirrorLogTests {
             #expect(log.mirrorMark == MirrorMark(caughtUp: now) && log.isMirroring)
         }
     }
+
+    @Test(
+        "forgets its producers in the only copy although the seal is damaged",
+        arguments: [0, FrameHeader.size + 30], [true, false])
+    func damagedSeal(byte: Int, isLast: Bool) throws {
+        try copyProducers()
+        let position = Int(log.active.size) + byte
+        try commit(mark(.sealed))
+        if !isLast { log.put("c") }
+        try log.close()
+        harness.disk.flipBit(LogHarness.store(0), at: position)
+        harness.disk.erase(LogHarness.directory + "/" + ProducerSnapshot.name)
+        let log = try harness.reopened { $0.isMended = false }.log
+        #expect(log.openTransactionCount == 0)
+        log.beginTerm(Term(2))
+        #expect(log.put(numbered)?.isAppended == true)
+    }
 }

@@ -104,4 +104,39 @@ struct DamagedBatchHeaderTests {
         // The flags, the last offset delta, and the producer's id, epoch and sequence number.
         #expect(refused.sorted() == Array(22..<27) + Array(43..<57))
     }
+
+    /// A leader whose batch 1 of producer 6 has, by a flipped bit, become the next one of producer 7.
+    private func misattributed() throws -> ReplicaHarness {
+        let harness = try ReplicaHarness.leading()
+        send(0, to: harness.log)
+        harness.log.put(ProducerHarness.batch(6, sequence: 0))
+        let position = Int(harness.log.active.size) + FrameHeader.size + 50
+        harness.log.put(ProducerHarness.batch(6, sequence: 1))
+        harness.disk.flipBit(LogHarness.store(0), at: position)
+        return harness
+    }
+
+    @Test(
+        "is found by a replica's start that rejects the snapshot", arguments: ["term", "index"])
+    func rejectedSnapshot(flaw: String) throws {
+        let harness = try misattributed()
+        try harness.log.close()
+        var snapshot = try #require(
+            try ProducerSnapshot.read(
+                in: LogHarness.directory, on: harness.disk, group: LogHarness.group,
+                limits: .init()))
+        if flaw == "term" { snapshot.lastTerm = Term(2) } else { snapshot.nextIndex = LogIndex(9) }
+        try Log.write(snapshot, in: LogHarness.directory, on: harness.disk)
+        let log = try harness.reopened().log
+        #expect(log.damages.map(\.offsets) == [2..<3] && !log.isReadOnly)
+    }
+
+    @Test("makes no duplicate of a batch after the truncation of its producer's whole window")
+    func refilledWindow() throws {
+        let log = try misattributed().log
+        let cut = log.lastIndex
+        for sequence: Int32 in 1...5 { send(sequence, to: log) }
+        try log.truncate(after: cut)
+        #expect(send(1, to: log) == .appended(Offset(3)))
+    }
 }

@@ -21,6 +21,7 @@ struct ProducerTableTests {
         table.note(header(1, 1), at: 1, now: now)
         table.note(header(4, 0), at: 2, now: now)
         table.commit()
+        table.evict()
         #expect(table.count == 3)
         #expect(table.window(of: 2) == nil)
         #expect(table.window(of: 1)?.count == 2)
@@ -31,7 +32,7 @@ struct ProducerTableTests {
         table.checkInvariants()
     }
 
-    @Test("is as before when a write is taken back, even one that pushed others out")
+    @Test("is as before when a write is taken back, even one that overfilled it")
     func undo() {
         var table = ProducerTable(limits: .init(producersMax: 2))
         table.note(header(1, 0), at: 0, now: now)
@@ -43,10 +44,9 @@ struct ProducerTableTests {
         table.note(header(2, 1), at: 5, now: now)
         table.undo()
         table.checkInvariants()
-        // Evicted producers stay evicted, and batches that were not written are not known.
         #expect(table.window(of: 3) == nil)
-        #expect(table.window(of: 1) == nil)
-        #expect(table.judge(header(2, 7)) == .new)
+        #expect(table.window(of: 1)?.count == 1)
+        #expect(table.judge(header(2, 7)) == .refused(.outOfOrder(expected: 1, received: 7)))
     }
 
     /// A simple reference implementation of the rules.
@@ -121,10 +121,11 @@ struct ProducerTableTests {
             guard verdict == .new else { continue }
             table.note(header, at: Offset(offset), now: now)
             if Int.random(in: 0..<5, using: &random) == 0, table.count < 4 {
-                // A failed write has no effect, except for the producers it evicted.
+                // A failed write has no effect, except on the order of eviction.
                 table.undo()
             } else {
                 table.commit()
+                table.evict()
                 model.note(header, at: Offset(offset))
                 sent.append(header)
             }

@@ -210,6 +210,18 @@ struct ProducerTests {
         #expect(harness.appendProduced(batch(2, sequence: 9)) == [.appended(3)])
     }
 
+    @Test("a full table forgets no producer within an append", arguments: [20, 4000])
+    func evictedWithinAppend(size: Int) throws {
+        let harness = try LogHarness { $0.producersMax = 2 }
+        _ = harness.appendProduced(batch(1, sequence: 0), batch(2, sequence: 0))
+        // The larger batch begins a new segment, so that the append takes several writes.
+        let outcomes = harness.appendProduced(
+            batch(3, sequence: 0), ProducerHarness.batch(4, sequence: 0, size: size),
+            batch(1, sequence: 2))
+        #expect(outcomes == [.appended(2), .appended(3), .gap(expected: 1, received: 2)])
+        #expect(harness.log.producerDescriptions.map(\.producer.id) == [3, 4])
+    }
+
     @Test("nobody is forgotten because the wall clock jumps", arguments: [-1, 1])
     func jump(_ years: Int64) throws {
         var harness = try LogHarness()

@@ -224,6 +224,22 @@ struct TransactionLogTests {
         #expect(log.producerDescriptions.isEmpty)
     }
 
+    @Test("begin with no later batch because the same append fills the table of producers")
+    func evictedWithinAppend() throws {
+        let log = try ReplicaHarness.leading { $0.producersMax = 1 }.log
+        log.put("a", in: first)
+        log.end(first, .commit)
+        log.commitAll()
+        let result = log.append(
+            [
+                ProducerHarness.batch(20, sequence: 0),
+                Log.batch(["c"], of: first.producer, sequence: 2),
+            ],
+            as: [nil, .member(first.id, grant: TransactionGrant(ticket: TransactionTicket(2)))],
+            now: ReplicaHarness.now)
+        #expect(result.outcomes.last == .gap(expected: 1, received: 2))
+    }
+
     @Test("are filtered however many were aborted")
     func manyAborts() throws {
         let harness = try ReplicaHarness.leading { $0.segmentSizeMax = 1 << 20 }
