@@ -10,15 +10,17 @@ extension Raft {
         announcedCommit = max(announcedCommit, append.commit)
         // Ignore appends while a snapshot is being installed; the leader retries.
         guard installing == nil else { return }
-        if append.previousIndex > startIndex, append.previousIndex <= commit,
-            append.previousTerm != .zero, let known = knownTerm(at: append.previousIndex),
-            known != append.previousTerm
-        {
+        if contradictsCommitted(append.previousIndex, term: append.previousTerm) {
             return halt(.committedConflict, into: &effects)
         }
         guard append.lastIndex >= commit else {
             // All of these entries are committed here: the message is old, or the leader is
-            // probing.
+            // probing. If the last entry matches, all earlier entries do.
+            if let last = append.entries.last,
+                contradictsCommitted(append.lastIndex, term: last.term)
+            {
+                return halt(.committedConflict, into: &effects)
+            }
             return promise(through: commit, into: &effects)
         }
         guard !hasLost(append.previousIndex, term: append.previousTerm) else {
@@ -32,6 +34,12 @@ extension Raft {
         guard take(append, into: &effects) else { return }
         promise(through: append.lastIndex, into: &effects)
         learnCommit(append.commit, verified: append.lastIndex, into: &effects)
+    }
+
+    /// Whether a committed entry is known to have another term here than in the leader's log.
+    private func contradictsCommitted(_ index: LogIndex, term: Term) -> Bool {
+        guard index > startIndex, index <= commit, term != .zero else { return false }
+        return knownTerm(at: index).map { $0 != term } == true
     }
 
     private func matches(_ append: Append) -> Bool {

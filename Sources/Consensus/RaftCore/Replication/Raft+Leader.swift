@@ -183,8 +183,7 @@ extension Raft {
     private mutating func accepted(
         _ match: LogIndex, by number: Int, into effects: inout [Effect]
     ) {
-        // Ignore an index beyond the leader's log: the reply cannot be about this log.
-        guard match <= lastIndex else { return }
+        guard match <= lastIndex else { return contradict(match, of: number, into: &effects) }
         let follower = leadership.progress[number].id
         let isNews = match > leadership.progress[number].match
         if isNews {
@@ -215,6 +214,21 @@ extension Raft {
         guard leads, let number = leadership.number(of: follower) else { return }
         if isNews { askTarget(into: &effects) }
         replicate(to: number, into: &effects)
+    }
+
+    /// Stops a follower that has committed an entry beyond the end of the leader's log.
+    ///
+    /// A leader has all committed entries (Raft 5.4), unless a majority has lost some, as in a
+    /// restore from backups. That majority can repeat a term, so equal terms prove nothing here.
+    /// The append therefore names a term that no entry has, which the follower finds to conflict.
+    private mutating func contradict(
+        _ index: LogIndex, of number: Int, into effects: inout [Effect]
+    ) {
+        // Once a tick: a follower that does not know the entry's term repeats its reply.
+        guard leadership.progress[number].checkedTick != leadership.ticks else { return }
+        leadership.progress[number].checkedTick = leadership.ticks
+        let append = Append(previousIndex: index, previousTerm: .max, entries: [], commit: .zero)
+        send(.append(append), to: leadership.progress[number].id, into: &effects)
     }
 
     private mutating func rejected(

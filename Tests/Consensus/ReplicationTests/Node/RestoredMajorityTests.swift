@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+
+import RaftCore
+import Records
+import SimulatedDisk
+import Testing
+
+@testable import Replication
+
+@Suite("A replica that has more committed entries than a restored majority")
+struct RestoredMajorityTests {
+    private static let values = ["alpha", "bravo", "charlie", "delta"]
+
+    /// Restores two nodes from copies that have only the first value, while the third is cut off.
+    ///
+    /// - Parameter changesLeader: Whether a new term begins right after the copies are made.
+    private func restoreTwo(changesLeader: Bool) throws -> (NodeHarness, third: Int) {
+        let harness = NodeHarness(3)
+        harness.settings.messageEntriesMax = 1
+        try harness.startAll()
+        let first = try #require(harness.elect())
+        let (second, third) = ((first + 1) % 3, (first + 2) % 3)
+        harness.append(Self.values[0], at: first)
+        harness.run(ticks: 30)
+        let copies = harness.disks.map { $0.copy(seed: 1) }
+        if changesLeader {
+            harness.perform(.transfer(to: harness.ids[second]), at: first)
+            harness.run(ticks: 5)
+        }
+        for value in Self.values.dropFirst() {
+            harness.append(value, at: try #require(harness.leader))
+        }
+        harness.run(ticks: 30)
+        harness.cut = [harness.ids[third].node]
+        for number in [first, second] {
+            harness.crash(number)
+            harness.disks[number] = copies[number]
+            try harness.start(number)
+        }
+        return (harness, third)
+    }
+
+    private func expectStop(of third: Int, in harness: NodeHarness) throws {
+        harness.cut = []
+        harness.drops = { message in
+            #expect(throws: Never.self) { try message.checkSense() }
+            return false
+        }
+        harness.run(ticks: 60)
+        let halts = harness.events[third].compactMap { event in
+            if case .observed(.halted(let reason)) = event { reason } else { nil }
+        }
+        #expect(halts == [.committedConflict])
+        #expect(try harness.values(third) == Self.values)
+        let leader = try #require(harness.leader.flatMap(harness.replica))
+        #expect(leader.raft.followers.first { $0.id == harness.ids[third] }?.isInSync == false)
+    }
+
+    @Test("stops whether the leader's log is shorter, as long or longer", arguments: 0...3)
+    func laterTerm(newCount: Int) throws {
+        let (harness, third) = try restoreTwo(changesLeader: false)
+        let leader = try #require(harness.elect())
+        for _ in 0..<newCount { harness.append("other", at: leader) }
+        harness.settle()
+        try expectStop(of: third, in: harness)
+    }
+
+    @Test("stops if the leader's log is shorter and repeats its last term")
+    func sameTerm() throws {
+        let (harness, third) = try restoreTwo(changesLeader: true)
+        let leader = try #require(harness.elect())
+        try #require(harness.replica(leader)?.raft.term == harness.replica(third)?.raft.term)
+        try expectStop(of: third, in: harness)
+    }
+}
