@@ -4,6 +4,7 @@
 extension ClusterSurvey {
     /// A group of replicas and what its leader reports.
     private struct Group {
+        var key: Key
         var name: String
         /// The servers on which a replica is wanted, voters first.
         var wanted: ReplicaSet
@@ -35,15 +36,16 @@ extension ClusterSurvey {
 
     func judgeGroups(_ health: inout ClusterHealth) {
         let leaderships = leaderships
+        let metadata = Key(topic: ServerReport.controller, partition: 0)
         let controller = group(
-            "the metadata log", ReplicaSet(voters: []), [],
-            leaderships[Key(topic: ServerReport.controller, partition: 0)])
+            metadata, "the metadata log", ReplicaSet(voters: []), [], leaderships[metadata])
         judgeController(controller, &health)
         let partitions = cluster.topics.flatMap { topic in
             topic.placements.enumerated().map { number, placement in
-                group(
-                    "\(topic.name)-\(number)", placement.wanted, placement.possibleVoters,
-                    leaderships[Key(topic: topic.id, partition: UInt32(number))])
+                let key = Key(topic: topic.id, partition: UInt32(number))
+                return group(
+                    key, "\(topic.name)-\(number)", placement.wanted, placement.possibleVoters,
+                    leaderships[key])
             }
         }
         health.partitionCount = partitions.count
@@ -78,11 +80,12 @@ extension ClusterSurvey {
     }
 
     private func group(
-        _ name: String, _ wanted: ReplicaSet, _ possibleVoters: [[UInt32]],
+        _ key: Key, _ name: String, _ wanted: ReplicaSet, _ possibleVoters: [[UInt32]],
         _ leadership: (server: UInt32, report: ServerReport.Leadership)?
     ) -> Group {
         var group = Group(
-            name: name, wanted: wanted, possibleVoters: possibleVoters, leadership: leadership)
+            key: key, name: name, wanted: wanted, possibleVoters: possibleVoters,
+            leadership: leadership)
         guard let leadership else { return group }
         group.complete = [leadership.server]
         for follower in leadership.report.followers {
@@ -186,14 +189,23 @@ extension ClusterSurvey {
     /// Names the servers that lack records, and what keeps them from catching up.
     private func judgeBehind(_ groups: [Group], _ health: inout ClusterHealth) {
         for server in numbers {
-            let late = groups.filter { $0.behind.contains { $0.server == server } }
-            guard !late.isEmpty, let report = report(of: server) else { continue }
+            guard let report = report(of: server) else { continue }
+            // Waiting does not help these replicas; ``RepairReview`` names them with their remedy.
+            let stopped = Set(
+                report.failures.filter(\.needsOperator).map {
+                    Key(topic: $0.topic, partition: $0.partition)
+                })
+            let late = groups.filter { group in
+                !stopped.contains(group.key) && group.behind.contains { $0.server == server }
+            }
+            guard !late.isEmpty else { continue }
             let replicas = late.flatMap(\.behind).filter { $0.server == server }
             let missing = replicas.reduce(0) { $0 + $1.missingCount }
             let names = Self.list(late.map(\.name))
+            let isRepairing = report.failures.contains { !$0.needsOperator }
             let obstacle =
                 report.disk == .full
-                ? "its disk is full" : report.failures.isEmpty ? nil : "replicas on it have failed"
+                ? "its disk is full" : isRepairing ? "replicas on it have failed" : nil
             health.allowsRestart = false
             var problem = ClusterProblem(
                 .behind,

@@ -2,6 +2,10 @@
 
 /// Judges the replicas of a server that have failed or are damaged.
 struct RepairReview {
+    private static let restoreHint =
+        "If the other servers were restored from backups, first read "
+        + "docs/operating/backups.md#if-only-some-servers-were-restored."
+
     private let survey: ClusterSurvey
 
     init(of survey: ClusterSurvey) { self.survey = survey }
@@ -11,13 +15,17 @@ struct RepairReview {
     /// It gives the reason and the remedy of the first replica that needs an operator, if any does.
     func problem(of server: UInt32, _ failures: [ServerReport.Failure]) -> ClusterProblem {
         let lasting = failures.first { $0.reason.hasSuffix(ServerReport.Failure.keepsFailing) }
-        let kept = failures.first { $0.reason.hasSuffix(ServerReport.Failure.isKept) }
+        let conflicts = failures.filter { $0.reason.hasSuffix(ServerReport.Failure.isKept) }
+        let kept = conflicts.first { $0.topic == ServerReport.controller } ?? conflicts.first
         let single = failures.first { !hasMajority(without: server, $0) }
         let remedy =
-            if kept != nil {
+            if kept?.topic == ServerReport.controller {
+                "Stop the server, move its data directory away, and start it with an empty one: "
+                    + "it rejoins as a new server. " + Self.restoreHint
+            } else if kept != nil {
                 "Stop the server, move the replica's directory out of the data directory, and "
                     + "start the server: the replica is then rebuilt. `cordwood debug "
-                    + "dump-segment` lists the batches in its files."
+                    + "dump-segment` lists the batches in its files. " + Self.restoreHint
             } else if lasting != nil {
                 "Replace the disk, and start the server with an empty data directory."
             } else if single != nil {

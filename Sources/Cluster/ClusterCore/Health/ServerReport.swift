@@ -80,6 +80,11 @@ public struct ServerReport: Sendable, Equatable {
         /// The same for a replica whose log contradicts that of its leader.
         package static let isKept = "its files may hold records that no other replica has"
 
+        /// Whether the replica stays as it is until an operator acts.
+        var needsOperator: Bool {
+            reason.hasSuffix(Self.keepsFailing) || reason.hasSuffix(Self.isKept)
+        }
+
         /// A failure with these values.
         public init(topic: TopicID, partition: UInt32, reason: String) {
             self.topic = topic

@@ -326,6 +326,36 @@ struct ClusterSurveyTests {
                 == "server 3 (c) cannot catch up with orders-0: its disk is full")
     }
 
+    @Test(
+        "does not advise waiting for a replica that is not repaired automatically",
+        arguments: [ServerReport.Failure.isKept, ServerReport.Failure.keepsFailing])
+    func needsOperator(reason: String) {
+        var survey = survey()
+        survey.answers[1]?.report.leaderships[1].followers[1].isInSync = false
+        survey.answers[1]?.report.leaderships[1].followers[1].missingCount = 7
+        survey.answers[3]?.report.failures = [
+            .init(topic: Self.topic, partition: 0, reason: reason)
+        ]
+        #expect(kinds(survey) == [.replicasFailed])
+        #expect(!survey.health.isHealthy && !survey.health.allowsRestart)
+        // Its other replicas still catch up.
+        survey.answers[2]?.report.leaderships[0].followers[1].isInSync = false
+        survey.answers[2]?.report.leaderships[0].followers[1].missingCount = 2
+        #expect(
+            survey.health.problems.first?.message
+                == "server 3 (c) is catching up with orders-1: 2 batches behind")
+    }
+
+    @Test("advises an empty data directory if the metadata log conflicts with the controller's")
+    func conflictingMetadata() throws {
+        var survey = survey()
+        survey.answers[3]?.report.failures = [Self.topic, ServerReport.controller].map {
+            .init(topic: $0, partition: 0, reason: ServerReport.Failure.isKept)
+        }
+        let remedy = try #require(survey.health.problems.first).remedy
+        #expect(remedy.contains("move its data directory away") && remedy.contains("backups.md"))
+    }
+
     @Test("is unhealthy while a copy is behind, with or without a planned vote")
     func learner() {
         var survey = survey(voters: [1, 2])
