@@ -46,6 +46,8 @@ final class SourceClient {
     private static let consumerReplicaID: Int32 = -1
 
     let name: String
+    /// The metadata that a ``SourceTopicReader`` has read last, with its topic and time of arrival.
+    var comparedMetadata: (topic: TopicID, metadata: SourceMetadata, time: Int64)?
     private unowned let context: MirrorContext
     /// The brokers in the last Metadata response.
     private var brokers: [SourceAddress] = []

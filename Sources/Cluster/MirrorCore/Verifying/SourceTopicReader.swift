@@ -9,7 +9,7 @@ package import Records
 
 /// Reads the source's side of a mirror's topic for `mirror verify`, which compares in the client.
 ///
-/// It keeps no state between calls, so any server can answer each of them.
+/// No call depends on an earlier call, so any server can answer each of them.
 package struct SourceTopicReader {
     /// The facts about a topic that a comparison needs.
     package struct Description: Sendable {
@@ -27,6 +27,11 @@ package struct SourceTopicReader {
     private static let waitMax: Int32 = 500
     /// The longest pause after a fetch, in milliseconds.
     private static let pauseMax: Int64 = 60_000
+    /// The milliseconds for which reads reuse the source's metadata.
+    ///
+    /// The metadata lists all partitions, so a request for each read would make a comparison
+    /// quadratic. It must expire, since a fetch does not reveal that the topic was recreated.
+    private static let metadataLifetime: Int64 = 1000
 
     private let topic: ClusterState.Topic
     private let mirror: Mirror
@@ -70,20 +75,40 @@ package struct SourceTopicReader {
         partition number: Int32, from offset: Offset,
         then completion: @escaping Completion<CommittedBatches>
     ) {
-        Steps(readMetadata)
-            .map { metadata throws(Fault) -> SourcePartition in
-                guard (0...MirroredTopic.offsetMax).contains(offset.rawValue) else {
-                    throw Fault(.invalidArgument, "no source has the offset \(offset)")
-                }
-                _ = try metadata.sourceTopic(of: topic)
-                return metadata.partition(TopicPartition(topic: topic.name, partition: number))
+        let withNewMetadata = Steps(readMetadata)
+            .then { metadata, next in read(number, from: offset, by: metadata, then: next) }
+        guard let last = source.comparedMetadata, last.topic == topic.id,
+            context.now - last.time < Self.metadataLifetime
+        else { return withNewMetadata.run(then: completion) }
+        read(number, from: offset, by: last.metadata) { result in
+            // The partition may have another leader by now.
+            guard result.failure == nil else { return withNewMetadata.run(then: completion) }
+            completion(result)
+        }
+    }
+
+    private func read(
+        _ number: Int32, from offset: Offset, by metadata: SourceMetadata,
+        then completion: @escaping Completion<CommittedBatches>
+    ) {
+        Steps<CommittedBatches> { next throws(Fault) in
+            guard (0...MirroredTopic.offsetMax).contains(offset.rawValue) else {
+                throw Fault(.invalidArgument, "no source has the offset \(offset)")
             }
-            .then { partition, next in read(partition, from: offset, then: next) }
-            .run(then: completion)
+            _ = try metadata.sourceTopic(of: topic)
+            let key = TopicPartition(topic: topic.name, partition: number)
+            read(metadata.partition(key), from: offset, then: next)
+        }
+        .run(then: completion)
     }
 
     private func readMetadata(then completion: @escaping Completion<SourceMetadata>) {
-        source.readMetadata(of: [topic.name], clusterID: mirror.clusterID, then: completion)
+        source.readMetadata(of: [topic.name], clusterID: mirror.clusterID) { result in
+            if case .success(let metadata) = result {
+                source.comparedMetadata = (topic.id, metadata, context.now)
+            }
+            completion(result)
+        }
     }
 
     /// Asks the source, since a promoted topic no longer has the source's settings apart from its own.

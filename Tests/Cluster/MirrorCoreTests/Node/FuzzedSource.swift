@@ -24,7 +24,11 @@ final class FuzzedSource {
     var localStart = start
     /// The leader epoch in Metadata, which then has the version of Kafka 2.1; the leader's is 5.
     var staleEpoch: Int32?
+    /// The number of the next fetches of a comparison that fail.
+    var refusedComparisonCount = 0
     private(set) var keys: Set<ApiKey> = []
+    /// The number of Metadata requests for each list of topics.
+    private(set) var metadataCounts: [[String]: Int] = [:]
     private let oddPercent: Int
     /// The version of the request that is being answered.
     private var version: Int16 = 0
@@ -36,6 +40,10 @@ final class FuzzedSource {
 
     func respond(to request: SourceRequest) -> Result<SourceResponse, Fault> {
         keys.insert(request.key)
+        if request.lane == .verifying, refusedComparisonCount > 0 {
+            refusedComparisonCount -= 1
+            return .failure(Fault(.unreachable, "failed"))
+        }
         let isOld = staleEpoch != nil && request.key == .metadata
         version = isOld ? 7 : request.versions.randomElement(using: &random) ?? 0
         var writer = KafkaWriter()
@@ -104,6 +112,7 @@ final class FuzzedSource {
 extension FuzzedSource {
     private func metadata(_ request: MetadataRequest) -> MetadataResponse {
         #expect(!request.allowAutoTopicCreation)
+        metadataCounts[request.topics?.compactMap(\.name) ?? [], default: 0] += 1
         return make { response in
             response.clusterId = "c"
             response.brokers = rows([1] as [Int32]) {
