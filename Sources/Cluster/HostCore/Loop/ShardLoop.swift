@@ -83,6 +83,8 @@ package final class ShardLoop<Open: ShardReplica> {
 
     /// Whether queued commands or a closed log wait for background jobs, which then must not pause.
     package var awaitsJobs: Bool {
+        // The lookups below are generic code, which is too slow for each turn.
+        guard hasJobs else { return false }
         if case .command(.release(let groups, _))? = backlog.first,
             groups.contains(where: jobs.isChangingFiles)
         {
