@@ -42,6 +42,8 @@ struct Progress: Sendable, Equatable {
     var matchAtCheck = LogIndex.zero
     /// The leader's tick in which it did.
     var checkedTick = -1
+    /// The leader's tick in which it last contradicted an acknowledgement beyond its log.
+    var contradictedTick = -1
     /// Consecutive ticks in which the follower was close to the end of the log.
     var closeTicks = 0
     /// Consecutive ticks in which the follower lacked committed entries and acknowledged none.

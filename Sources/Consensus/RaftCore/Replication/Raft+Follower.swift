@@ -38,8 +38,10 @@ extension Raft {
 
     /// Whether a committed entry is known to have another term here than in the leader's log.
     private func contradictsCommitted(_ index: LogIndex, term: Term) -> Bool {
-        guard index > startIndex, index <= commit, term != .zero else { return false }
-        return knownTerm(at: index).map { $0 != term } == true
+        guard index <= commit, term != .zero else { return false }
+        // The leader names this term for an entry that it lacks, so the term here does not matter.
+        if term == .max { return true }
+        return index > startIndex && knownTerm(at: index).map { $0 != term } == true
     }
 
     private func matches(_ append: Append) -> Bool {

@@ -224,9 +224,9 @@ extension Raft {
     private mutating func contradict(
         _ index: LogIndex, of number: Int, into effects: inout [Effect]
     ) {
-        // Once a tick: a follower that does not know the entry's term repeats its reply.
-        guard leadership.progress[number].checkedTick != leadership.ticks else { return }
-        leadership.progress[number].checkedTick = leadership.ticks
+        // Once a tick: a follower of an earlier release may repeat its reply.
+        guard leadership.progress[number].contradictedTick != leadership.ticks else { return }
+        leadership.progress[number].contradictedTick = leadership.ticks
         let append = Append(previousIndex: index, previousTerm: .max, entries: [], commit: .zero)
         send(.append(append), to: leadership.progress[number].id, into: &effects)
     }

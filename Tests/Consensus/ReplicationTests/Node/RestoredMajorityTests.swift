@@ -14,7 +14,10 @@ struct RestoredMajorityTests {
     /// Restores two nodes from copies that have only the first value, while the third is cut off.
     ///
     /// - Parameter changesLeader: Whether a new term begins right after the copies are made.
-    private func restoreTwo(changesLeader: Bool) throws -> (NodeHarness, third: Int) {
+    /// - Returns: Also the third node's copy.
+    private func restoreTwo(
+        changesLeader: Bool
+    ) throws -> (NodeHarness, third: Int, copy: SimulatedFileSystem) {
         let harness = NodeHarness(3)
         harness.settings.messageEntriesMax = 1
         try harness.startAll()
@@ -37,7 +40,7 @@ struct RestoredMajorityTests {
             harness.disks[number] = copies[number]
             try harness.start(number)
         }
-        return (harness, third)
+        return (harness, third, copies[third])
     }
 
     private func expectStop(of third: Int, in harness: NodeHarness) throws {
@@ -58,7 +61,7 @@ struct RestoredMajorityTests {
 
     @Test("stops whether the leader's log is shorter, as long or longer", arguments: 0...3)
     func laterTerm(newCount: Int) throws {
-        let (harness, third) = try restoreTwo(changesLeader: false)
+        let (harness, third, _) = try restoreTwo(changesLeader: false)
         let leader = try #require(harness.elect())
         for _ in 0..<newCount { harness.append("other", at: leader) }
         harness.settle()
@@ -67,9 +70,46 @@ struct RestoredMajorityTests {
 
     @Test("stops if the leader's log is shorter and repeats its last term")
     func sameTerm() throws {
-        let (harness, third) = try restoreTwo(changesLeader: true)
+        let (harness, third, _) = try restoreTwo(changesLeader: true)
         let leader = try #require(harness.elect())
         try #require(harness.replica(leader)?.raft.term == harness.replica(third)?.raft.term)
         try expectStop(of: third, in: harness)
+    }
+
+    @Test("stops if it returns with its later files after it has followed the restored leader")
+    func laterFilesReturn() throws {
+        let (harness, third, copy) = try restoreTwo(changesLeader: true)
+        let leader = try #require(harness.elect())
+        let later = harness.disks[third].copy(seed: 1)
+        harness.crash(third)
+        harness.disks[third] = copy
+        try harness.start(third)
+        harness.cut = []
+        harness.run(ticks: 10)
+        harness.crash(third)
+        harness.append("other", at: leader)
+        harness.settle()
+        harness.disks[third] = later
+        try harness.start(third)
+        try expectStop(of: third, in: harness)
+    }
+
+    @Test("stops if its log has no entry after a snapshot")
+    func afterSnapshot() {
+        let ids = (1...3).map { ReplicaID(node: $0) }
+        var start = RaftStart()
+        start.hardState = HardState(term: Term(2), vote: nil)
+        (start.startIndex, start.startTerm, start.lastIndex) = (LogIndex(4), Term(2), LogIndex(4))
+        start.configuration = Configuration(voters: ids)
+        var raft = Raft(id: ids[0], settings: RaftSettings(), start: start, seed: 1)
+        let append = Append(
+            previousIndex: LogIndex(4), previousTerm: .max, entries: [], commit: .zero)
+        let message = Message(from: ids[1], to: ids[0], term: Term(2), body: .append(append))
+        var effects: [Effect] = []
+        raft.receive(.message(message), into: &effects)
+        #expect(
+            effects.contains {
+                if case .observed(.halted(.committedConflict)) = $0 { true } else { false }
+            })
     }
 }
