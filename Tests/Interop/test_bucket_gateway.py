@@ -1,9 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A gateway in front of the store answers for it, and its answers prove nothing."""
 
-import contextlib
-import dataclasses
-import http.client
 import http.server
 import re
 import subprocess
@@ -12,6 +9,7 @@ import threading
 import pytest
 
 from cluster import SECONDS
+from gateways import ANSWERS, Answer, Relay
 from restores import TIERED, make_site  # noqa: F401
 from server import environment, eventually
 from stores import bucket, object_store  # noqa: F401
@@ -20,54 +18,12 @@ from tiers import (
     wait_until_solved)
 
 
-@dataclasses.dataclass
-class Answer:
-    status: int
-    body: bytes = b""
-    headers: dict = dataclasses.field(default_factory=dict)
-
-
-PAGE = Answer(200, b"<html><body>Maintenance</body></html>",
-              {"etag": '"5f-25"', "content-type": "text/html"})
-ANSWERS = {
-    "error": Answer(200, b"<Error><Code>AccessDenied</Code></Error>"), "page": PAGE,
-    "empty": Answer(200), "etag": Answer(200, headers={"etag": f'"{"0" * 32}"'}),
-    "404": Answer(404, PAGE.body), "416": Answer(416, PAGE.body),
-    "listing": Answer(200, b"<ListBucketResult><Prefix>other/</Prefix>"
-                           b"<IsTruncated>false</IsTruncated></ListBucketResult>")}
-
-
-class Relay(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    disable_nagle_algorithm = True
-
-    def relay(self):
-        self.body = self.rfile.read(int(self.headers.get("content-length", 0)))
-        self.kind = "LIST" if "list-type=" in self.path else self.command
-        answer = self.server.answer(self) or self.ask_store()
-        self.send_response_only(answer.status)
-        for name, value in (answer.headers | {"content-length": len(answer.body)}).items():
-            self.send_header(name, value)
-        self.end_headers()
-        self.wfile.write(answer.body)
-
-    do_GET = do_PUT = do_DELETE = relay  # noqa: N815
-
-    def ask_store(self):
-        with contextlib.closing(
-                http.client.HTTPConnection("127.0.0.1", self.server.store_port)) as store:
-            store.request(self.command, self.path, self.body, dict(self.headers))
-            response = store.getresponse()
-            return Answer(response.status, response.read(), {
-                name.lower(): value for name, value in response.getheaders()
-                if name.lower() not in ("transfer-encoding", "connection")})
-
-
 @pytest.fixture
 def gateway(object_store):
     """Passes on each request for which `answer` returns None."""
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay) as gateway:
-        gateway.store_port, gateway.answer = object_store.port, lambda _: None
+        gateway.store_address = object_store.host, object_store.port
+        gateway.answer = lambda _: None
         gateway.settings = {"remote.endpoint": f"http://127.0.0.1:{gateway.server_port}"}
         threading.Thread(target=gateway.serve_forever, args=(0.05,), daemon=True).start()
         yield gateway
