@@ -32,9 +32,12 @@ class Fault(typing.NamedTuple):
     # Before the next fault, either a pause or a wait until all replicas are in sync.
     pause: float
     waits: bool
+    # The fault of the bucket during which it occurs, if any.
+    outage: str = ""
 
     def __str__(self):
-        return f"{self.kind} server {self.victim} {self.seconds:.1f} s"
+        victim = "" if self.kind.startswith("bucket") else f" server {self.victim}"
+        return f"{self.kind}{victim} {self.seconds:.1f} s" + (self.outage and f" during {self.outage}")
 
 
 def plan(seed, minutes, kinds):
@@ -45,12 +48,16 @@ def plan(seed, minutes, kinds):
     while left > 0:
         # Each kind comes once before any comes again.
         for kind in chance.sample(kinds, len(kinds)):
-            low, high = KINDS[kind][1]
-            fault = Fault(kind, chance.randrange(2**32), chance.uniform(low, high),
-                          chance.uniform(0.2, 3), chance.random() < 0.4)
+            fault = draw(kind, chance)
             faults.append(fault)
             left -= fault.seconds + fault.pause
     return faults
+
+
+def draw(kind, chance):
+    low, high = KINDS[kind][1]
+    return Fault(kind, chance.randrange(2**32), chance.uniform(low, high), chance.uniform(0.2, 3),
+                 chance.random() < 0.4)
 
 
 def kill(cluster, fault):

@@ -25,7 +25,7 @@ class Gauge(Client):
 
     def run(self) -> None:
         while not self.stopped.wait(0.1) and not self.violations:
-            for host in self.cluster.running():
+            for host in (*self.cluster.running(), *self.cluster.sick):
                 # The number of a process that has ended may belong to another one.
                 if host.process.returncode is None:
                     with contextlib.suppress(FileNotFoundError, ProcessLookupError):

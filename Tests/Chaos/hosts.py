@@ -19,6 +19,7 @@ from network import Network
 from server import Server, environment, eventually
 
 SERVERS = 3
+PRELOAD = "LD_PRELOAD="
 
 
 class Host(Server):
@@ -83,7 +84,13 @@ class Host(Server):
 
 
 class FaultyDiskHost(FaultyDiskServer, Host):
-    """A host whose disk can be slow or hang. Its library replaces the one for wrong clocks."""
+    """A host whose disk can be slow or hang."""
+
+    def _wrapper(self):
+        """Preloads the clock's library too, which the last LD_PRELOAD would otherwise replace."""
+        words = super()._wrapper()
+        libraries = [word.removeprefix(PRELOAD) for word in words if word.startswith(PRELOAD)]
+        return [*words, PRELOAD + ":".join(libraries)]
 
 
 class Cluster:

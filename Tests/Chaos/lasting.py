@@ -216,8 +216,12 @@ def plan(seed: int, kinds: list[str]) -> Iterator[Fault]:
         for kind in chance.sample(sorted(kinds), len(kinds)):
             by_sickness.setdefault(parts(kind)[0], []).append(kind)
         for kind in filter(None, itertools.chain(*itertools.zip_longest(*by_sickness.values()))):
-            seconds = max(NAMING_SECONDS, parts(kind)[0].stall_seconds + 10)
-            yield Fault(kind, chance.randrange(2**32), seconds, 0, True)
+            yield draw(kind, chance)
+
+
+def draw(kind: str, chance: random.Random) -> Fault:
+    seconds = max(NAMING_SECONDS, parts(kind)[0].stall_seconds + 10)
+    return Fault(kind, chance.randrange(2**32), seconds, 0, True)
 
 
 def count_min(kinds: list[str]) -> int:
@@ -235,11 +239,8 @@ def carry_out(cluster: Cluster, fault: Fault, counts: Callable[[], Counts],
     occasion.begin()
     cluster.sick = frozenset([victim] if sickness.disables else [])
     with sickness.inflict(cluster, victim):
-        stalls, end = Stalls(counts), time.monotonic() + fault.seconds
-        while time.monotonic() < end:
-            occasion.proceed()
-            time.sleep(0.25)
-            stalls.look()
+        stalls = Stalls(counts)
+        stalls.watch(fault.seconds, occasion.proceed)
         violations = list(stalls.beyond(sickness.stall_seconds))
         if occasion.keeps_victim:
             violations += check_status(cluster, sickness.problem)

@@ -55,11 +55,6 @@ class Mirroring(Part):
         self.expect(lambda: self.refusal("mirror", "add", SOURCE, "--topics", TOPIC))
         self.cluster.topics.append(TOPIC)
 
-    def refusal(self, *words: str) -> Iterator[str]:
-        result = self.cluster.command(*words)
-        if result.returncode != 0:
-            yield f"cordwood {' '.join(words)}: {result.stdout.strip()}"
-
     def end_writing(self) -> None:
         self.writer.end()
 

@@ -2,7 +2,7 @@
 """What the workloads of single features have in common."""
 
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 import checker
@@ -45,6 +45,11 @@ class Part:
             time.sleep(1)
         self.violations += found[:checker.SHOWN]
         return not found
+
+    def refusal(self, *words: str) -> Iterator[str]:
+        result = self.cluster.command(*words)
+        if result.returncode != 0:
+            yield f"cordwood {' '.join(words)}: {result.stdout.strip()}"
 
     def compare_topic(self, writer: Writer, reader: Reader) -> dict[int, list[tuple[int, bytes]]]:
         """Compares the cluster's records with a writer's and a reader's, and returns them."""

@@ -11,7 +11,7 @@ import confluent_kafka
 
 from calls import Caller
 from hosts import Cluster
-from load import CONNECTION, Client, Idempotent, Plain
+from load import CONNECTION, Client, Idempotent, Plain, Reader, Writer
 from mirroring import Mirroring
 from operators import Topics
 from parts import Combination
@@ -55,12 +55,31 @@ class Joiner(Client):
                 return
 
 
+def count_requests(shares: SharingWorkload, pipeline: TransactionalWorkload,
+                   more_writers: list[Writer], more_readers: list[Reader]) -> Counts:
+    """For each kind of request, a number that grows while it is served."""
+    usual = shares.base
+    counts = {"administration": sum(operator.ledger.count for operator in usual.operators),
+              "transactions": len(pipeline.reader.reads)}
+    shared = [one.place[0] for one in shares.history if one.confirmed is not None]
+    for partition in range(PARTITIONS):
+        for writer in (*usual.writers, *more_writers):
+            counts[f"producing to {writer.topic}-{partition}"] = len(
+                writer.times.get(partition, ()))
+        for reader in (usual.reader, *more_readers):
+            counts[f"fetching from {reader.topic}-{partition}"] = len(reader.read[partition])
+        for group in usual.groups:
+            counts[f"commits of group {group.protocol} for partition {partition}"] = (
+                group.offsets.expected().get(partition, 0))
+        counts[f"the share group in partition {partition}"] = shared.count(partition)
+    return counts
+
+
 class EveryRequest(Combination):
     """Producers, consumers, groups, a share group, transactions, an operator and a mirror."""
 
     def __init__(self, cluster: Cluster, seed: int, services: contextlib.ExitStack) -> None:
-        self.operator = Topics(cluster, seed)
-        self.usual = Workload(cluster, (Large, Plain, Caller), [self.operator])
+        self.usual = Workload(cluster, (Large, Plain, Caller), [Topics(cluster, seed)])
         self.joiner = Joiner(cluster, self.usual.writers[0].topic)
         self.usual.clients.append(self.joiner)
         self.shares = SharingWorkload(self.usual, seed)
@@ -71,21 +90,8 @@ class EveryRequest(Combination):
             writer.pace = PACE
 
     def counts(self) -> Counts:
-        """For each kind of request, a number that grows while it is served."""
-        counts = {"joins": self.joiner.count, "administration": self.operator.ledger.count,
-                  "transactions": len(self.pipeline.reader.reads)}
-        shared = [one.place[0] for one in self.shares.history if one.confirmed is not None]
-        for partition in range(PARTITIONS):
-            for writer in self.usual.writers:
-                counts[f"producing to {writer.topic}-{partition}"] = len(
-                    writer.times.get(partition, ()))
-            for reader in (self.usual.reader, self.mirroring.reader):
-                counts[f"fetching from {reader.topic}-{partition}"] = len(reader.read[partition])
-            for group in self.usual.groups:
-                counts[f"commits of group {group.protocol} for partition {partition}"] = (
-                    group.offsets.expected().get(partition, 0))
-            counts[f"the share group in partition {partition}"] = shared.count(partition)
-        return counts
+        return {"joins": self.joiner.count,
+                **count_requests(self.shares, self.pipeline, [], [self.mirroring.reader])}
 
     def end_writing(self) -> None:
         self.joiner.end()
@@ -104,6 +110,13 @@ class Stalls:
         self.counts, self.clock = counts, clock
         self.last = {name: (count, clock()) for name, count in counts().items()}
         self.longest = dict.fromkeys(self.last, 0.0)
+
+    def watch(self, seconds: float, meanwhile: Callable[[], None] = lambda: None) -> None:
+        end = self.clock() + seconds
+        while self.clock() < end:
+            meanwhile()
+            time.sleep(0.25)
+            self.look()
 
     def look(self) -> None:
         now = self.clock()

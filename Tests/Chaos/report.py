@@ -37,11 +37,11 @@ class Timeline:
         kinds = {}
         for (_, fault), gap in zip(self.faults, self.gaps(writers, end)):
             kinds.setdefault(fault.kind, []).append(gap)
-        lines = ["               longest time without an acknowledgement",
-                 "fault         times     median   longest   where and when"]
+        lines = ["                     longest time without an acknowledgement",
+                 "fault               times     median   longest   where and when"]
         for kind, gaps in sorted(kinds.items()):
             gaps.sort()
             length, moment, place = gaps[-1]
-            lines.append(f"{kind:12}  {len(gaps):5}   {gaps[len(gaps) // 2][0]:6.1f} s  {length:6.1f} s   "
+            lines.append(f"{kind:18}  {len(gaps):5}   {gaps[len(gaps) // 2][0]:6.1f} s  {length:6.1f} s   "
                          f"{place} from {moment - began:.1f} s on")
         return "\n".join(lines)

@@ -24,6 +24,7 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "Interop"), str(HERE.parent / "Powe
 import clocks  # noqa: E402
 import disks  # noqa: E402
 import faults  # noqa: E402
+import features  # noqa: E402
 import files  # noqa: E402
 import lasting  # noqa: E402
 import network  # noqa: E402
@@ -33,6 +34,7 @@ from features import AllFeatures  # noqa: E402
 from hosts import Cluster, FaultyDiskHost  # noqa: E402
 from load import SECONDS, Idempotent, KafkaPython, Plain  # noqa: E402
 from operators import Retention, Rules, Settings, Topics  # noqa: E402
+from outages import OUTAGES  # noqa: E402
 from progress import EveryRequest  # noqa: E402
 from report import Timeline  # noqa: E402
 from shares import SharingWorkload  # noqa: E402
@@ -74,7 +76,9 @@ class Run:
             fault = faults.choose(self.cluster, fault)
             self.timeline.add(time.monotonic(), fault)
             self.say(str(fault))
-            if fault.kind in lasting.KINDS:
+            if isinstance(self.workload, AllFeatures):
+                self.violations += self.workload.carry_out(fault, self.say)
+            elif fault.kind in lasting.KINDS:
                 self.violations += lasting.carry_out(self.cluster, fault, self.workload.counts, self.say)
             else:
                 faults.carry_out(self.cluster, fault)
@@ -120,8 +124,9 @@ def choose_faults(arguments):
     """The faults, and how many of them must occur however short the run is."""
     if arguments.lasting:
         return lasting.plan(arguments.seed, arguments.kinds), lasting.count_min(arguments.kinds)
-    return (faults.plan(arguments.seed, arguments.minutes, arguments.kinds),
-            len(arguments.kinds) if arguments.all_features else 0)
+    if arguments.all_features:
+        return features.plan(arguments.seed, arguments.kinds), len(arguments.kinds)
+    return faults.plan(arguments.seed, arguments.minutes, arguments.kinds), 0
 
 
 def choose_workload(cluster, arguments, services):
@@ -148,7 +153,8 @@ def parse():
                         help="repeats the faults of a run (SEED, or a random one)")
     parser.add_argument("--faults", help=f"separated by commas: {', '.join(faults.KINDS)}; with "
                         f"--lasting: {', '.join(lasting.SICKNESSES)}, each also with "
-                        f"{', '.join(filter(None, lasting.OCCASIONS))}")
+                        f"{', '.join(filter(None, lasting.OCCASIONS))}; with --all-features: the "
+                        f"first two lists, and {', '.join(OUTAGES)}")
     workloads = parser.add_mutually_exclusive_group()
     workloads.add_argument("--compaction", action="store_true",
                            help="add a compacted topic that is cleaned all the time")
@@ -157,7 +163,8 @@ def parse():
                                 "and use this group protocol (mixed)")
     workloads.add_argument("--all-features", action="store_true",
                            help="all of these clients, and tiering, a mirror, validated schemas, tokens, "
-                                "a memory limit and rollbacks; runs until each kind of fault has occurred")
+                                "a memory limit, rollbacks, lasting faults and a faulty bucket; runs until "
+                                "each kind of fault has occurred")
     workloads.add_argument("--lasting", action="store_true",
                            help="faults that last 30 s or more, during which each kind of request must "
                                 "be served; runs until each has occurred")
@@ -169,7 +176,8 @@ def parse():
         parser.error("--shares cannot be combined with --transactions")
     if arguments.shares and (arguments.all_features or arguments.lasting):
         parser.error("--all-features and --lasting include --shares")
-    known = lasting.KINDS if arguments.lasting else faults.KINDS
+    known = (lasting.KINDS if arguments.lasting else features.KINDS if arguments.all_features
+             else faults.KINDS)
     arguments.kinds = arguments.faults.split(",") if arguments.faults else [
         kind for kind in known
         if (kind not in faults.LONG or arguments.minutes >= faults.LONG_MINUTES_MIN)

@@ -16,8 +16,11 @@ from clients import clusters
 from hosts import Cluster
 from load import CONNECTION, SECONDS, Client, Writer, value
 from network import CLIENT
+from outages import Gateway
 from parts import Part
+from server import eventually
 from stores import Bucket, Store
+from transactions import listed
 from workload import PARTITIONS
 
 # The last batches of a producer stay on the disks for this long, which must exceed its retries.
@@ -95,7 +98,7 @@ def check_remote(status: dict, servers: int, point: int) -> Iterator[str]:
 
 
 class Tiering(Part):
-    """MinIO runs on the clients' host, so that their network faults cut it off too."""
+    """MinIO and its gateway run on the clients' host, whose network faults cut them off too."""
 
     def __init__(self, cluster: Cluster, seed: int, writers: list[Writer],
                  services: contextlib.ExitStack) -> None:
@@ -104,7 +107,10 @@ class Tiering(Part):
         services.callback(self.store.stop)
         self.bucket = Bucket(self.store.start())
         services.callback(self.bucket.proxy.close)
-        cluster.settings |= self.bucket.direct_settings | SETTINGS
+        self.gateway = Gateway(self.bucket, seed)
+        services.callback(self.gateway.close)
+        cluster.settings |= self.bucket.direct_settings | SETTINGS | {
+            "remote.endpoint": self.gateway.endpoint}
         self.sampler = Sampler(cluster, seed, writers)
         self.clients = [self.sampler]
         self.starts: dict[damage.Log, int] = {}
@@ -114,6 +120,21 @@ class Tiering(Part):
         self.sampler.end()
         if not self.sampler.count:
             self.violations.append(f"{self.sampler.name} got none")
+
+    def problems(self) -> list[str]:
+        """The kinds of the problems in the cluster's status."""
+        request = clusters.GetClusterStatusRequest()
+        status = eventually(
+            lambda: self.cluster.ask("GetClusterStatus", request), SECONDS, "a status")
+        return [problem.kind for problem in status.problems]
+
+    def wait_until_untroubled(self) -> None:
+        eventually(lambda: not any(kind.startswith("bucket") for kind in self.problems()), SECONDS,
+                   "that the status has no problem with the bucket")
+
+    def verify(self, *options: str) -> None:
+        """Waits until the bucket has every object that a manifest names."""
+        self.expect(lambda: self.refusal("remote", "verify", *options))
 
     def wait_for_evictions(self) -> None:
         """Afterwards, a read from offset 0 on begins in the bucket at every server."""
@@ -154,4 +175,5 @@ class Tiering(Part):
     def summary(self) -> str:
         return (f"{sum(self.starts.values())} offsets of {sum(map(bool, self.starts.values()))} "
                 f"partitions were read from the bucket in the end, and {self.sampler.count} old "
-                f"records during the faults; restore points continue after number {self.point}")
+                f"records during the faults; restore points continue after number {self.point}\n"
+                f"requests or packets that the bucket's faults hit: {listed(self.gateway.hits)}")

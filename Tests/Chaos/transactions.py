@@ -66,6 +66,8 @@ class Workers(Client):
         self.current = {}  # slot -> process
         self.processes = []
         self.disturbs = threading.Event()
+        # Held during each fault.
+        self.disturbing = threading.Lock()
         self.faults = collections.Counter()
 
     def run(self):
@@ -73,11 +75,12 @@ class Workers(Client):
             for slot in range(WORKERS):
                 self.launch(slot)
             while self.wait(self.chance.uniform(*CALM_SECONDS)):
-                if self.disturbs.is_set():
-                    fault = self.chance.choice(
-                        [self.kill, self.doom, self.abandon, self.pause, self.supersede])
-                    self.faults[fault.__name__] += 1
-                    fault(self.chance.randrange(WORKERS))
+                with self.disturbing:
+                    if self.disturbs.is_set():
+                        fault = self.chance.choice(
+                            [self.kill, self.doom, self.abandon, self.pause, self.supersede])
+                        self.faults[fault.__name__] += 1
+                        fault(self.chance.randrange(WORKERS))
         finally:
             for process in self.processes:
                 process.kill()
@@ -205,6 +208,14 @@ class TransactionalWorkload:
         eventually(lambda: self.reader.outputs, SECONDS, "that the pipeline has output")
         if self.disturbs_workers:
             self.workers.disturbs.set()
+
+    @contextlib.contextmanager
+    def undisturbed(self):
+        """Lets the workers' present fault end, and holds back further ones."""
+        with self.workers.disturbing:
+            self.workers.disturbs.clear()
+        yield
+        self.workers.disturbs.set()
 
     def found(self):
         return [*(violation for client in self.clients for violation in client.violations),
