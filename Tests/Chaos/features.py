@@ -116,11 +116,11 @@ class AllFeatures(Combination):
         outage.join()
 
     def settle(self) -> None:
-        """Waits until the earlier faults have left no trace: progress is promised only then."""
+        """Waits until the cluster has recovered: progress is promised only then."""
         self.cluster.wait_until_drained()
         self.cluster.wait_until_in_sync()
         files.wait_until_healthy(self.cluster)
-        self.tiering.wait_until_untroubled()
+        self.tiering.wait_until_recovered()
         # A worker that lags may need the bucket, and a killed one holds up its partitions.
         goal = self.pipeline.feeder.sent + PARTITIONS
         eventually(lambda: self.pipeline.reader.outputs.issuperset(range(goal)), SECONDS,
@@ -129,10 +129,11 @@ class AllFeatures(Combination):
     def fail_bucket(self, fault: Fault, say: Callable[[str], None]) -> list[str]:
         """No request for new records may stall. The outage goes on until the status is right."""
         def misjudged() -> list[str]:
-            return list(check_problems(fault.kind, self.tiering.problems()))
+            return list(check_problems(fault.kind, self.tiering.problems() - earlier))
 
         gateway = self.tiering.gateway
         lasting.wait_for_progress(self.counts)
+        earlier = self.tiering.problems()
         say("begins")
         hits, began = gateway.hits[fault.kind], time.monotonic()
         with gateway.failing(fault.kind):

@@ -24,6 +24,9 @@ DELAY_SECONDS = (0.5, 4)
 ERRORS = {500: "InternalError", 502: "BadGateway", 503: "ServiceUnavailable", 504: "GatewayTimeout"}
 THROTTLES = {503: "SlowDown", 429: "TooManyRequests"}
 
+# The kind and the message of a problem in the status.
+Problem = tuple[str, str]
+
 
 class Request(Relay):
     # A server that loses its power leaves its connections open.
@@ -214,10 +217,10 @@ OUTAGES = {
 }
 
 
-def check_problems(kind: str, found: Iterable[str]) -> Iterator[str]:
+def check_problems(kind: str, new: Iterable[Problem]) -> Iterator[str]:
     """The status names a total outage, and takes no outage for something worse than it is."""
     outage = OUTAGES[kind]
-    problems = {problem for problem in found if problem.startswith("bucket")}
+    problems = {problem for problem, _ in new}
     if outage.share == 1 and FAILURE not in problems:
         yield f"the status does not name {FAILURE}"
     yield from (f"the status has {problem}" for problem in sorted(problems - set(outage.problems)))

@@ -40,14 +40,14 @@ def test_each_outage_but_the_loss_of_objects_overlaps_each_short_fault():
 
 
 @pytest.mark.parametrize("kind, problems, is_wrong", [
-    ("bucket-errors", [FAILURE, "restore-point-overdue"], False),
+    ("bucket-errors", [FAILURE], False),
     ("bucket-errors", [], True),
     ("bucket-errors", [FAILURE, LOST], True),
     ("bucket-slow", [], False),
     (LOSS, [LOST], False),
     (LOSS, ["bucket-disputed"], True)])
 def test_the_status_names_a_total_outage_and_nothing_worse(kind, problems, is_wrong):
-    assert any(check_problems(kind, problems)) == is_wrong
+    assert any(check_problems(kind, [(problem, "") for problem in problems])) == is_wrong
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from clients import clusters
 from hosts import Cluster
 from load import CONNECTION, SECONDS, Client, Writer, value
 from network import CLIENT
-from outages import Gateway
+from outages import FAILURE, Gateway, Problem
 from parts import Part
 from server import eventually
 from stores import Bucket, Store
@@ -121,16 +121,28 @@ class Tiering(Part):
         if not self.sampler.count:
             self.violations.append(f"{self.sampler.name} got none")
 
-    def problems(self) -> list[str]:
-        """The kinds of the problems in the cluster's status."""
+    def problems(self) -> set[Problem]:
+        """The problems with the bucket in the cluster's status."""
         request = clusters.GetClusterStatusRequest()
         status = eventually(
             lambda: self.cluster.ask("GetClusterStatus", request), SECONDS, "a status")
-        return [problem.kind for problem in status.problems]
+        return {(one.kind, one.message) for one in status.problems if one.kind.startswith("bucket")}
 
-    def wait_until_untroubled(self) -> None:
-        eventually(lambda: not any(kind.startswith("bucket") for kind in self.problems()), SECONDS,
-                   "that the status has no problem with the bucket")
+    def newest_point(self) -> int:
+        """The number of the newest restore point; 0 without one, or without an answer."""
+        output = self.cluster.command("remote", "status", "-o", "json").stdout
+        point = json.loads(output)["newest_point"] if output.startswith("{") else None
+        return point["number"] if point else 0
+
+    def wait_until_recovered(self) -> None:
+        """Waits for a new restore point, and until no object counts as lost.
+
+        A failure may remain in the status: that of a sweep stays until the next sweep has ended,
+        which takes minutes under load."""
+        point = eventually(self.newest_point, SECONDS, "a restore point")
+        eventually(lambda: self.newest_point() > point, SECONDS, f"a restore point after {point}")
+        eventually(lambda: all(kind == FAILURE for kind, _ in self.problems()), SECONDS,
+                   "that the status has no error of the bucket")
 
     def verify(self, *options: str) -> None:
         """Waits until the bucket has every object that a manifest names."""
