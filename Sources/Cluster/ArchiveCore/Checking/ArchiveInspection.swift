@@ -74,7 +74,7 @@ package struct ArchiveInspection: Sendable {
         let listing = try FolderListing(of: log, in: clusters, of: bucket)
         let salvage = ObjectSalvage(of: log, state, listing, in: bucket, now: now)
         let stored = inventory.manifest
-        try salvage.fillHoles(of: &inventory.manifest)
+        var sweepable = try salvage.fillHoles(of: &inventory.manifest)
 
         let manifest = inventory.manifest
         let lost = try check(manifest.rows, .segment, listing, in: bucket, into: &inventory)
@@ -82,6 +82,8 @@ package struct ArchiveInspection: Sendable {
         if !lost.isEmpty {
             for row in try salvage.substitutes(for: lost.map(\.row), among: manifest.rows) {
                 inventory.manifest.rows.insertReplacingOverlaps(row)
+                // A follower uploads only after a recorded loss, which suspends the sweeps.
+                if !row.object.serial.isRescue { sweepable.insert(row.object) }
             }
             // Drop lost objects that hold no records from the manifest. No reader needs these
             // objects, and it may be impossible to upload them again.
@@ -94,6 +96,8 @@ package struct ArchiveInspection: Sendable {
             inventory.manifestDefect = lost.first?.reason ?? "the manifest lacks objects that exist"
         }
         let rows = inventory.manifest.rows
+        sweepable.subtract(lost.map(\.row.object))
+        inventory.sweepableRows = rows.filter { sweepable.contains($0.object) }
         inventory.segmentGaps = gaps(
             in: rows, lost, inventory.manifest.segmentHoles(in: state), from: state.start)
         inventory.tailGaps = gaps(

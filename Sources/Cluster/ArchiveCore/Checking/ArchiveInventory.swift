@@ -24,6 +24,10 @@ package struct ArchiveInventory: Sendable {
     ///
     /// This manifest is flat: it has no pages, and lists each segment object directly.
     package internal(set) var manifest = Manifest()
+    /// The rows of ``manifest`` whose objects may be duplicates that no restore point references.
+    ///
+    /// A sweep may delete such an object at any moment, so a repair lists a copy instead.
+    var sweepableRows: [Manifest.Row] = []
     /// The reason why the manifest in the bucket has to be replaced; `nil` if it can stay.
     ///
     /// A defect of the manifest does not imply that any records are lost.

@@ -45,22 +45,43 @@ struct ObjectSalvage {
 
     /// Finds objects in the bucket for the log entries that a manifest lacks, and adds them to the
     /// manifest; blocks.
-    func fillHoles(of manifest: inout Manifest) throws(BucketError) {
-        try fillHoles(of: &manifest.rows, as: .segment) {
+    ///
+    /// - Returns: The segment objects that were found, and that share entries with another such
+    ///   object. Nothing tells which of them the lost manifest listed.
+    func fillHoles(of manifest: inout Manifest) throws(BucketError) -> Set<ObjectReference> {
+        let segments = try fillHoles(of: &manifest.rows, as: .segment) {
             Manifest(rows: $0).segmentHoles(in: state)
         }
         try fillHoles(of: &manifest.tail, as: .tail) { Manifest(tail: $0).tailHoles(in: state) }
+        return Self.overlappingObjects(among: segments)
+    }
+
+    /// The objects that have an entry in common with another one.
+    private static func overlappingObjects(among rows: [Manifest.Row]) -> Set<ObjectReference> {
+        var overlapping: Set<ObjectReference> = []
+        // Of the rows so far, the one that ends last.
+        var furthest: Manifest.Row?
+        for row in rows.sorted(by: { $0.first < $1.first }) {
+            if let furthest, row.first < furthest.end {
+                overlapping.formUnion([furthest.object, row.object])
+            }
+            if furthest.map({ $0.end < row.end }) ?? true { furthest = row }
+        }
+        return overlapping
     }
 
     /// Completes `rows` with objects of one kind that hold the missing log entries.
     ///
     /// If two objects have different entries at the same index, neither is added, since either may
     /// date from before a rollback of the cluster.
+    ///
+    /// - Returns: The rows of all objects that were considered.
+    @discardableResult
     private func fillHoles(
         of rows: inout [Manifest.Row], as kind: ObjectKeys.Kind,
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
-    ) throws(BucketError) {
-        guard !holes(rows).isEmpty else { return }
+    ) throws(BucketError) -> [Manifest.Row] {
+        guard !holes(rows).isEmpty else { return [] }
         let known = Set(rows.map(\.object))
         var found: [Manifest.Row] = []
         for entry in unreferencedObjects(kind, besides: rows) {
@@ -75,6 +96,7 @@ struct ObjectSalvage {
                 break
             }
         }
+        return found
     }
 
     /// Whether two objects may have different log entries at the same index.

@@ -43,9 +43,7 @@ package struct LogArchive: Sendable {
     package func open(_ row: Manifest.Row, as kind: ObjectKeys.Kind) throws(BucketError)
         -> ObjectFile
     {
-        let part = row.metadataRange(as: kind, in: log)
-        return try ObjectFile(
-            part.key, length: Int(row.size), footer: try source.metadata(part), from: source)
+        try ObjectFile(of: row, as: kind, in: log, from: source)
     }
 
     /// Throws unless the bucket has the manifest and the segment objects for a range of offsets.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 package import Buckets
+internal import ClusterCore
 package import CommitLog
 package import Disk
 internal import Sharing
@@ -39,6 +40,16 @@ package final class ObjectFile: File {
         guard footer.blockChecksums.count == count else {
             throw .damaged(key, "its footer is that of another size")
         }
+    }
+
+    /// Opens the object of a manifest row; blocks while it reads the footer.
+    convenience init(
+        of row: Manifest.Row, as kind: ObjectKeys.Kind, in log: LogID,
+        from source: any ObjectSource
+    ) throws(BucketError) {
+        let part = row.metadataRange(as: kind, in: log)
+        try self.init(
+            part.key, length: Int(row.size), footer: try source.metadata(part), from: source)
     }
 
     /// The blocks with the given numbers; numbers beyond the object's end are ignored.

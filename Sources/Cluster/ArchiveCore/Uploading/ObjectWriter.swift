@@ -53,6 +53,26 @@ struct ObjectWriter: Sendable {
             newestTime: slice.newestTime)
     }
 
+    /// Copies the entries of a manifest row into a new segment object, and returns its row.
+    ///
+    /// - Parameter term: The last term of the preceding object.
+    mutating func putCopy(of row: Manifest.Row, after term: Term, in bucket: any Bucket)
+        throws(BucketError) -> Manifest.Row
+    {
+        let file = try ObjectFile(of: row, as: .segment, in: log, from: UncachedSource(bucket))
+        let slice = StoreSlice(
+            row.first..<row.end, of: file, size: row.size, footer: file.footer,
+            newestTime: row.newestTime)
+        do throws(Upload.Failure) {
+            return try put(slice, .segment, after: term, in: bucket, pacing: NoPacing())
+        } catch {
+            switch error {
+            case .local(let error): throw file.cause(of: error)
+            case .bucket(let error): throw file.failure ?? error
+            }
+        }
+    }
+
     /// Uploads a placeholder object for a range of lost log entries, and returns its manifest row.
     ///
     /// The object covers the entries' indexes and offsets, but holds no records.

@@ -9,14 +9,15 @@ internal import Records
 /// Carries out an ``CommitLog/UploadPlan`` by writing one object to the bucket in each step.
 ///
 /// ```
-/// read the previous manifest ─▶ write segment objects ─▶ write tail objects
-///   ─▶ write a manifest page, if one is full ─▶ write the new manifest
+/// read the previous manifest ─▶ copy salvaged duplicates ─▶ write segment objects
+///   ─▶ write tail objects ─▶ write a manifest page, if one is full ─▶ write the new manifest
 /// ```
 ///
 /// Invariant: the new manifest lists only objects of the previous manifest, objects of this upload,
-/// and replacements for lost objects. This makes it safe to delete an older object that a committed
-/// manifest omits: no later manifest will list that object, unless the committed manifest refers to
-/// lost objects.
+/// and a follower's replacements for lost objects. This makes it safe to delete an older object that
+/// a committed manifest omits: no later manifest will list that object, unless the committed manifest
+/// refers to lost objects. If the previous manifest is lost, an object counts as one of its objects
+/// only if no other object has any of its entries.
 package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
@@ -67,6 +68,8 @@ package struct Upload: Sendable {
     private var manifest: Manifest?
     /// The ranges of lost entries that still have to be covered with empty objects.
     private var gaps: ArraySlice<Range<LogPosition>> = []
+    /// The manifest rows whose objects still have to be copied, because a sweep may delete them.
+    private var copies: ArraySlice<Manifest.Row> = []
     /// The slices of the log that still have to be uploaded as segment objects.
     private var segments: ArraySlice<StoreSlice> = []
     /// The slices after the last closed segment that still have to be uploaded, as tail objects.
@@ -104,7 +107,11 @@ package struct Upload: Sendable {
                 try readPreviousManifest(in: bucket)
             }
         }
-        if let slice = segments.popFirst() {
+        if let row = copies.popFirst() {
+            try Self.inBucket { () throws(BucketError) in
+                try replaceWithCopy(row, in: &manifest, in: bucket)
+            }
+        } else if let slice = segments.popFirst() {
             let term = manifest.rows.lastTerm(before: slice.first)
             manifest.rows.insertReplacingOverlaps(
                 try writer.put(slice, .segment, after: term, in: bucket, pacing: pacing))
@@ -139,6 +146,7 @@ package struct Upload: Sendable {
             isPartial = plan.narrow(
                 to: inventory.segmentGaps.map(\.entries), replacesTail: replacesTail)
             if plan.segments.isEmpty, !replacesTail { progress = .unchanged }
+            copies = inventory.sweepableRows[...]
             beginManifest(from: inventory.manifest)
         case .skipLostRecords(let inventory):
             gaps = inventory.segmentGaps.map(\.entries)[...]
@@ -155,6 +163,20 @@ package struct Upload: Sendable {
         manifest = Manifest(rows: base.rows, tail: kept)
         segments = plan.segments[...]
         tail = plan.tail[...]
+    }
+
+    /// Copies the object of a row, and lists the copy in its place.
+    private mutating func replaceWithCopy(
+        _ row: Manifest.Row, in manifest: inout Manifest, in bucket: any Bucket
+    ) throws(BucketError) {
+        let term = manifest.rows.lastTerm(before: row.first)
+        do throws(BucketError) {
+            manifest.rows.insertReplacingOverlaps(
+                try writer.putCopy(of: row, after: term, in: bucket))
+        } catch  where error.reason == .damagedObject {
+            // Every retry would choose this object again, and so hold up the log's uploads. Its
+            // row stays, and a reader or a deep check reports the damage.
+        }
     }
 
     /// Writes the next object that holds no records.
@@ -237,6 +259,7 @@ package struct Upload: Sendable {
                 row.end > plan.end, "the tail object at \(row.first) is covered by segment objects")
         }
         guard case .done(let state) = progress else { return }
+        precondition(copies.isEmpty, "an upload is done with objects left to copy")
         precondition(segments.isEmpty, "an upload is done with segments left to write")
         precondition(tail.isEmpty, "an upload is done with parts of the tail left to write")
         precondition(gaps.isEmpty, "an upload is done with gaps left to fill")

@@ -1,14 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 
 internal import Bytes
-internal import Disk
+package import Disk
 package import Records
 
-/// Consecutive committed entries of one segment, which become one object.
+/// Consecutive committed entries of one segment or object, which become one object.
 ///
 /// Any thread may read them while the log continues.
 package struct StoreSlice: Sendable {
-    let segment: Segment
+    /// A file with a store's header and frames.
+    struct Source: Sendable {
+        let file: any File
+        let header: StoreHeader
+        let size: UInt64
+        /// Returns a position at or before the frame of an entry.
+        let position: @Sendable (LogIndex) throws(FileError) -> UInt64
+    }
+
+    let source: Source
     package let first: LogPosition
     package let end: LogPosition
     /// The time from which the age of the records is measured.
@@ -23,20 +32,19 @@ package struct StoreSlice: Sendable {
         let (first, end) = (max(entries.lowerBound, first), min(entries.upperBound, end))
         guard first < end else { return nil }
         return StoreSlice(
-            segment: segment, first: first, end: end, newestTime: newestTime, aborted: aborted)
+            source: source, first: first, end: end, newestTime: newestTime, aborted: aborted)
     }
 
     /// Reads and checks all frames; blocks on the disk.
     ///
     /// - Throws: ``LogError/damaged(_:)`` unless the frames are valid, and exactly the slice's entries.
     package func verify(pacing: any Pacing = NoPacing()) throws(LogError) -> VerifiedSlice {
-        let (store, header) = (segment.store, segment.header)
-        let location = try onDisk { () throws(FileError) in try segment.location(of: first.index) }
+        let header = source.header
+        let start = try onDisk { () throws(FileError) in try source.position(first.index) }
         let scanner = StoreScanner(
-            store, group: header.group, salt: header.salt, from: location.position,
-            end: segment.size)
+            source.file, group: header.group, salt: header.salt, from: start, end: source.size)
         scanner.pacing = pacing
-        let interval = Int(max(4096, (segment.size - location.position) / Self.indexCountMax))
+        let interval = Int(max(4096, (source.size - start) / Self.indexCountMax))
         var writer: SliceDigest?
         var next = first
         while next < end {
@@ -63,8 +71,33 @@ package struct StoreSlice: Sendable {
     func damage(at position: UInt64) -> LogError {
         .damaged(
             Damage(
-                offsets: 0..<0, path: segment.store.path, position: position,
+                offsets: 0..<0, path: source.file.path, position: position,
                 reason: "entries \(first.index) to \(end.index.previous) cannot all be read"))
+    }
+}
+
+extension StoreSlice {
+    /// Some entries of an object, for a copy.
+    ///
+    /// - Parameter file: The object's header and frames.
+    package init(
+        _ entries: Range<LogPosition>, of file: any File, size: UInt64, footer: SliceFooter,
+        newestTime: Timestamp
+    ) {
+        self.init(
+            source: Source(file: file, header: footer.header, size: size) { _ in
+                UInt64(StoreHeader.size)
+            },
+            first: entries.lowerBound, end: entries.upperBound, newestTime: newestTime,
+            aborted: footer.aborted)
+    }
+}
+
+extension StoreSlice.Source {
+    init(_ segment: Segment) {
+        self.init(file: segment.store, header: segment.header, size: segment.size) {
+            index throws(FileError) in try segment.location(of: index).position
+        }
     }
 }
 
@@ -137,7 +170,7 @@ package struct VerifiedSlice {
         let count = min((number + 1) * SliceFooter.blockSize, size) - from
         let position = start + UInt64(from - StoreHeader.size)
         let frames = try onDisk { () throws(FileError) in
-            try slice.segment.store.bytes(at: position, count: count)
+            try slice.source.file.bytes(at: position, count: count)
         }
         let bytes = head.isEmpty ? frames : head + frames
         guard frames.count == count, CRC32C.checksum(bytes) == footer.blockChecksums[number] else {

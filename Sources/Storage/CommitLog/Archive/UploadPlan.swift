@@ -194,7 +194,7 @@ extension Log {
                 entries.upperBound, isClosed ? header(after: number).start : entries.upperBound)
             guard first < end, isTail || end.offset > logStartOffset else { return nil }
             return StoreSlice(
-                segment: segment, first: first, end: end,
+                source: StoreSlice.Source(segment), first: first, end: end,
                 newestTime: isClosed ? lastingTime(of: number, now) : now,
                 aborted: isTail ? AbortedRanges() : transactions.aborted)
         }

@@ -136,6 +136,31 @@ struct ArchiveInspectionTests {
         #expect(try harness.records() == harness.retained)
     }
 
+    @Test("a rebuilt manifest lists copies of the parts that it takes from overlapping objects")
+    func overlapping() throws {
+        let leader = try ArchiveHarness()
+        try leader.lead()
+        try leader.fill(60)
+        let deposed = try ArchiveHarness(leader.bucket, segmentSize: 1500)
+        try deposed.follow(leader)
+        let garbageEnd = try deposed.put(seed: 1).end
+        try leader.lead()
+        try leader.tier()
+        leader.bucket[key(try leader.segments()[2])] = nil
+        remove(".manifest", ".page", from: leader)
+        let earlier = leader.bucket.keys
+        #expect(try mend(leader) == 1)
+
+        let rows = try leader.segments().filter { $0.first < garbageEnd }
+        #expect(rows.count > 3 && !rows.map { key($0) }.contains(where: earlier.contains))
+        #expect(try leader.records() == leader.retained)
+        // The copies have exactly the entries of their rows.
+        for key in earlier where key.hasSuffix(".segment") { leader.bucket[key] = nil }
+        remove(".manifest", ".page", from: leader)
+        let rebuilt = try inventory(of: leader).manifest.rows
+        #expect(rebuilt.map(\.end).starts(with: rows.map(\.end)))
+    }
+
     @Test(
         "an irreplaceable lost object stays in the manifest, so that an operator can put it back",
         arguments: [false, true])

@@ -186,6 +186,35 @@ struct BucketSweepTests {
         #expect(!bucket.takeDeleted().contains { $0.hasPrefix(folder.keys.logs) })
     }
 
+    /// Repairs the archive, sweeps, and expects that all records can still be read.
+    private func expectIntactAfterRepairAndSweep() throws {
+        let plan = try #require(harness.log.planMending(withTail: true, now: ArchiveHarness.now))
+        try harness.commit(try #require(try harness.run(plan, for: .repair(harness.inspection()))))
+        try sweep()
+        #expect(bucket.takeDeleted().contains { $0.hasSuffix(".segment") })
+        #expect(try harness.inspection().run(bucket).firstProblem == nil)
+        #expect(try harness.records() == harness.retained)
+    }
+
+    @Test("a bucket sweep deletes no object of a manifest that was rebuilt beside duplicates")
+    mutating func rebuiltManifest() throws {
+        for number in 5...6 as ClosedRange<UInt64> { try keep(archives[3], as: number) }
+        try harness.fill(15)
+        try harness.tier()
+        let manifest = try #require(harness.log.archive).manifest
+        bucket[ObjectKeys.key(of: manifest, .manifest, in: id)] = nil
+        try expectIntactAfterRepairAndSweep()
+    }
+
+    @Test("a bucket sweep does not delete the duplicate that has replaced a damaged object")
+    mutating func substitute() throws {
+        try harness.evict()
+        for number in 5...6 as ClosedRange<UInt64> { try keep(archives[3], as: number) }
+        let row = try #require(harness.segments().last)
+        bucket[ObjectKeys.key(of: row.object, .segment, in: id)]?.removeLast()
+        try expectIntactAfterRepairAndSweep()
+    }
+
     @Test(
         "a bucket sweep deletes nothing while any cluster has marked the folder as still needed",
         arguments: [7, 8] as [UInt128])
