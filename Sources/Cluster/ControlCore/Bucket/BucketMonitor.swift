@@ -125,6 +125,9 @@ final class BucketMonitor {
         updateUploadPermit()
     }
 
+    /// Whether the last operation of a kind has failed because of the bucket.
+    func hasFailed(_ work: OperationKind) -> Bool { failures[work] != nil }
+
     /// Records the result of an operation, but ignores errors that the bucket did not cause, such
     /// as the loss of the controller.
     func recordOutcome<Value>(_ result: Result<Value, Fault>, of work: OperationKind) {

@@ -66,9 +66,12 @@ final class BucketSweeper {
 
     /// Begins a sweep, unless the previous sweep is still running.
     ///
-    /// - Parameter decided: Called once the sweep has chosen what to delete, or has been skipped or
-    ///   has failed. The controller may then begin the next restore point.
-    func beginSweep(decided: @escaping () -> Void) {
+    /// - Parameters:
+    ///   - includingOrphans: Whether the sweep notes and deletes ``orphans``. A retry does not, since
+    ///     it would shorten the time for which they are kept.
+    ///   - decided: Called once the sweep has chosen what to delete, or has been skipped or has
+    ///     failed. The controller may then begin the next restore point.
+    func beginSweep(includingOrphans: Bool, decided: @escaping () -> Void) {
         guard phase == .idle else { return decided() }
         let remote = context.state.remote
         guard !remote.isHolding else {
@@ -85,7 +88,7 @@ final class BucketSweeper {
         }
         .run { [self] result in
             if case .success(.logs(let logs, let sweep)) = result {
-                sweepLogs(logs, by: sweep)
+                sweepLogs(logs, includingOrphans: includingOrphans, by: sweep)
                 decided()
             } else {
                 decided()
@@ -169,7 +172,7 @@ final class BucketSweeper {
     }
 
     /// Deletes the unreferenced objects of the logs that may have any, and then ends the sweep.
-    private func sweepLogs(_ logs: [LogID], by sweep: BucketSweep) {
+    private func sweepLogs(_ logs: [LogID], includingOrphans: Bool, by sweep: BucketSweep) {
         phase = .deleting
         var topics = sweep.topics.union(context.state.topics.map(\.id))
         if !context.settings.layout.hasPeers { topics.insert(RaftGroupID.consumerGroups.topic) }
@@ -179,9 +182,10 @@ final class BucketSweeper {
         lastSweptClusters = sweep.clusters
         let due = logs.filter {
             topics.contains($0.topic)
-                ? sweep.retainedStates[$0]?.oldest != lastSweptStates[$0] : orphans.contains($0)
+                ? sweep.retainedStates[$0]?.oldest != lastSweptStates[$0]
+                : includingOrphans && orphans.contains($0)
         }
-        orphans = Set(logs.filter { !topics.contains($0.topic) })
+        if includingOrphans { orphans = Set(logs.filter { !topics.contains($0.topic) }) }
         var deletedCount = 0
         var loss: Fault?
         Steps { [self] next in

@@ -159,9 +159,12 @@ final class RestorePointCreator {
         pointCount += 1
         let isSweepDue =
             name.number % settings.pointsPerSweep == 0 || sweeper.isBlockedByOtherClusters
-        guard isSweepDue, pointCount > Self.pointsBeforeSweep else { return }
+        // A failed sweep is retried, so that its warning ends soon after its cause.
+        guard isSweepDue || monitor.hasFailed(.sweep), pointCount > Self.pointsBeforeSweep else {
+            return
+        }
         phase = .awaitingSweep
-        sweeper.beginSweep { self.phase = .idle }
+        sweeper.beginSweep(includingOrphans: isSweepDue) { self.phase = .idle }
     }
 
     /// Makes one restore point: collects the states of all logs, and stores them in the bucket.

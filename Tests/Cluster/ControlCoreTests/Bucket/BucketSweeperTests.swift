@@ -40,6 +40,26 @@ struct BucketSweeperTests {
         #expect(server.bucket[orphan] == nil)
     }
 
+    @Test("a failed sweep is retried after the next restore point, but spares unknown topics")
+    func retry() throws {
+        let server = try StandaloneServer(pointsPerSweep: 4)
+        try server.pass(untilPoint: 1)
+        server.bucket[orphan] = [1]
+        try server.pass(untilPoint: 7)
+        let point = try #require(server.remote.points.last).name
+        server.bucket[server.folder.keys.point(point)] = [1]
+        try server.pass(untilPoint: 8)
+        #expect(!server.permit.failures.isEmpty)
+
+        try server.pass(untilPoint: 9)
+        #expect(server.permit.failures.isEmpty)
+        try server.pass(untilPoint: 11)
+        #expect(try server.storedPoints == [8, 9, 10, 11])
+        #expect(server.bucket[orphan] != nil)
+        try server.pass(untilPoint: 12)
+        #expect(server.bucket[orphan] == nil)
+    }
+
     @Test("a sweep deletes nothing while a restored cluster needs this cluster's objects")
     func heir() throws {
         let heir = StoreID(rawValue: 2)

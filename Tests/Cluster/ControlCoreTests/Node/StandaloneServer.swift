@@ -36,7 +36,7 @@ final class StandaloneServer {
     private let log: Log
     private var inputs: [ControlInput] = []
 
-    init(hasBucket: Bool = true) throws {
+    init(hasBucket: Bool = true, pointsPerSweep: UInt64 = 1) throws {
         let disk = SimulatedFileSystem(modelsPowerCuts: false)
         try disk.createDirectory("/data")
         try disk.createDirectory("/metadata")
@@ -51,7 +51,7 @@ final class StandaloneServer {
         var points = RestorePointSettings()
         points.interval = 2000
         points.retainedCount = 2
-        points.pointsPerSweep = 1
+        points.pointsPerSweep = pointsPerSweep
         var settings = ControlSettings(
             name: "s1", identity: NodeIdentity(store: Self.cluster), layout: .standalone)
         settings.bucket = hasBucket ? points : nil
