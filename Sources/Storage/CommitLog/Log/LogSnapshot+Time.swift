@@ -18,8 +18,12 @@ extension LogSnapshot {
             guard segment(number).maxTimestamp >= timestamp else { continue }
             let found = try firstRecord(
                 atOrAfter: timestamp, inSegment: number, inflatedSizeMax: inflatedSizeMax)
-            if let found { return found }
+            guard let found else { continue }
+            // The indexes lack the timestamps of the records that a start has found damaged.
+            try requireIntact(from: logStartOffset, to: found.offset)
+            return found
         }
+        try requireIntact(from: logStartOffset, to: highWatermark)
         return nil
     }
 

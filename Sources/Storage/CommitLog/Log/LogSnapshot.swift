@@ -111,7 +111,7 @@ public struct LogSnapshot: Sendable {
     }
 
     /// Throws if offsets are lost, so that no read passes over them as if compaction had removed them.
-    private func requireIntact(from start: Offset, to end: Offset) throws(LogError) {
+    func requireIntact(from start: Offset, to end: Offset) throws(LogError) {
         guard start < end,
             let damage = damages.first(where: { $0.offsets.overlaps(start.rawValue..<end.rawValue) }
             )

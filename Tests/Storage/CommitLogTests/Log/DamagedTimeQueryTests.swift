@@ -50,6 +50,25 @@ struct DamagedTimeQueryTests {
         #expect(throws: LogError.self) { try firstAtHighest() }
     }
 
+    @Test("fails if a start could not index the damaged record")
+    func unindexed() throws {
+        try harness.log.sync()
+        try harness.append(1..<2)
+        try harness.log.sync()
+        let end = harness.log.lastIndex
+        try harness.stopWithoutCheckpoint()
+        harness.disk.flipBit(LogHarness.store(1), at: position)
+        let snapshot = try harness.reopened(committedHint: end).log.snapshot
+        try #require(snapshot.damages.map(\.offsets) == [1..<2])
+        #expect(throws: LogError.self) {
+            try snapshot.recordWithMaxTimestamp(inflatedSizeMax: 1 << 20)
+        }
+        #expect(throws: LogError.self) {
+            try snapshot.firstRecord(atOrAfter: highest, inflatedSizeMax: 1 << 20)
+        }
+        #expect(try snapshot.firstRecord(atOrAfter: .none, inflatedSizeMax: 1 << 20)?.offset == 0)
+    }
+
     @Test("passes over damaged bytes without records")
     func damagedHead() throws {
         harness.disk.flipBit(LogHarness.store(1), at: StoreHeader.size)
