@@ -29,4 +29,6 @@ public struct SyncRound: Sendable {
 
     /// Whether the round must not wait for a thread that syncs partitions.
     package var isUrgent: Bool { lane == .journal || lane == .metadata }
+    /// Whether the round is that of a single log on a slow disk, beside any number of others.
+    package var isDetached: Bool { lane == nil }
 }

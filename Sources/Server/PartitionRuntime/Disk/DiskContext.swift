@@ -22,7 +22,9 @@ package final class DiskContext: Sendable {
     /// The threads that sync files.
     package let syncers: JobPool
     /// The threads that sync the journal of votes and the metadata log of a cluster member.
-    let urgentSyncers: JobPool
+    private let urgentSyncers: JobPool
+    /// The threads for detached rounds, from the first such round on.
+    private let slowDiskSyncers = Mutex<JobPool?>(nil)
     /// The threads that open logs; on the sync threads, a new topic would hold up all producers.
     let openers: JobPool
     /// The threads of background work, which pause between their steps.
@@ -57,6 +59,11 @@ package final class DiskContext: Sendable {
     static let readerCount = 4
     /// The sync threads of a server with one shard; each further shard adds half as many.
     static let syncerCount = 8
+    /// The further sync threads of a slow disk.
+    ///
+    /// A checkpoint takes up to eight syncs in a row. With many of them due, the first appends to a
+    /// new segment would wait far longer for a sync thread than for the disk.
+    private static let slowDiskSyncerCount = 32
 
     init(
         _ directory: DataDirectory, settings: StorageSettings, clock: BrokerClock,
@@ -112,6 +119,21 @@ package final class DiskContext: Sendable {
         openers.close()
         syncers.close()
         urgentSyncers.close()
+        slowDiskSyncers.withLock { $0 }?.close()
+    }
+
+    /// The threads that run a sync round.
+    func syncers(for round: SyncRound) -> JobPool {
+        guard round.isDetached else { return round.isUrgent ? urgentSyncers : syncers }
+        return slowDiskSyncers.withLock { started in
+            let pool =
+                started
+                ?? JobPool(threadCount: Self.slowDiskSyncerCount) { [threads] in
+                    threads.addCurrent(as: .pooled("sync"))
+                }
+            started = pool
+            return pool
+        }
     }
 
     /// The state of the write-ahead log, at most a second ago.

@@ -43,9 +43,8 @@ extension LogThread {
         case .sync(let round):
             beginWatch(of: round)
             SyncWork(round).run(
-                on: round.isUrgent ? disk.urgentSyncers : disk.syncers,
-                fileSystem: disk.directory.fileSystem, directory: disk.directory.path,
-                thenTelling: shard.queue)
+                on: disk.syncers(for: round), fileSystem: disk.directory.fileSystem,
+                directory: disk.directory.path, thenTelling: shard.queue)
         case .read(let read) where read.isCopy:
             disk.background.copiers.submit { [pacer = disk.pacer, queue = shard.queue] in
                 let entries = pacer.step(read.limited(to: pacer.stepSize).run)

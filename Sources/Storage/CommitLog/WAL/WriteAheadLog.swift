@@ -113,7 +113,8 @@ package final class WriteAheadLog {
 
     /// Takes a log with frames to sync; returns `false` if it needs a ticket.
     ///
-    /// The owner offers it again at the end of each of its records and tickets.
+    /// A checkpoint that is due needs a ticket too, but the frames do not wait for its many syncs.
+    /// The owner offers the log again at the end of each of its records and tickets.
     package func offer(_ log: Log, at now: Int64) -> Bool {
         guard let redo = log.redo else { return false }
         let id = ObjectIdentifier(redo)
@@ -128,7 +129,7 @@ package final class WriteAheadLog {
             redo.isQueued = true
             queue.append(log)
         }
-        return way != .ticket
+        return way != .ticket && !log.checkpointIsDue
     }
 
     // MARK: Batches

@@ -194,6 +194,29 @@ struct WALWritingTests {
         try harness.expectKept()
     }
 
+    @Test(
+        "do not wait for a checkpoint that is due, nor for the ticket before it",
+        arguments: [false, true])
+    func besideCheckpoint(isFlushing: Bool) throws {
+        let harness = try WALHarness.busy()
+        try harness.appendToAll(2)
+        let log = try harness.log("a")
+        let sequence = log.checkpointSequence
+        if isFlushing { harness.beginTicket(log, isFlush: true) }
+        log.commit(upTo: log.lastIndex)
+        log.moveLogStart(to: Offset(1))
+        try harness.append(3, to: "a")
+        let tickets = exchange(&harness.pending, with: [])
+        harness.settle()
+        #expect(log.syncedIndex == log.lastIndex)
+        #expect(log.durableLogStart == .zero)
+
+        harness.pending = tickets
+        harness.settle()
+        #expect(log.checkpointSequence == sequence + 1 && log.durableLogStart == Offset(1))
+        try harness.expectKept()
+    }
+
     @Test("go on during a flush, which does not release them")
     func duringFlush() throws {
         let harness = try WALHarness.busy { $0.fileSize = 8192 }

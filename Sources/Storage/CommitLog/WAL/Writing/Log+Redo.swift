@@ -23,7 +23,7 @@ extension Log {
     var syncWay: SyncWay {
         guard needsSync else { return .none }
         guard let redo, redo.hasCopy(upTo: active.size), regions.isEmpty, unsyncedStores.isEmpty,
-            !directoryIsUnsynced, !checkpointIsDue
+            !directoryIsUnsynced
         else { return .ticket }
         guard redo.followsDurableEnd else { return ticketIsOut ? .none : .ticket }
         return redo.copy.isEmpty ? .none : .record
