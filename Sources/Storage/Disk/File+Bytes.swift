@@ -5,10 +5,14 @@ extension File {
     ///
     /// For headers and other small reads, since it allocates the result.
     public func bytes(at position: UInt64, count: Int) throws(FileError) -> [UInt8] {
-        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: count, alignment: 8)
-        defer { unsafe buffer.deallocate() }
-        let read = try unsafe read(into: buffer, at: position)
-        return unsafe [UInt8](UnsafeRawBufferPointer(rebasing: buffer[..<read]))
+        var result = Result<Int, FileError>.success(0)
+        let bytes = unsafe [UInt8](unsafeUninitializedCapacity: count) { buffer, readCount in
+            // The buffer may be larger than requested.
+            let room = unsafe UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: count)
+            result = Result { () throws(FileError) in try unsafe read(into: room, at: position) }
+            if case .success(let count) = result { readCount = count }
+        }
+        return try result.map { _ in bytes }.get()
     }
 
     /// Writes an array at `position`.

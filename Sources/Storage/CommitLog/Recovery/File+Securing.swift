@@ -38,9 +38,13 @@ extension File {
     ///
     /// - Parameter ranges: The last one ends the file's data.
     func secure(_ ranges: [WrittenRange]) -> Bool {
+        ranges.allSatisfy(rewrite) && secure(rewritten: ranges)
+    }
+
+    /// Like ``secure(_:)``, for ranges that the caller has just written.
+    func secure(rewritten ranges: [WrittenRange]) -> Bool {
         // Later appends go to that sector, so it has to be known as sound.
-        guard ranges.last?.endsInZeros != true, ranges.allSatisfy(rewrite), (try? sync()) != nil
-        else { return false }
+        guard ranges.last?.endsInZeros != true, (try? sync()) != nil else { return false }
         return ranges.allSatisfy { $0.matches(bytesOnDisk(at: $0.position, count: $0.length)) }
     }
 

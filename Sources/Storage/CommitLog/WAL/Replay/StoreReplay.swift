@@ -93,7 +93,7 @@ struct StoreReplay {
         areCurrent ? try found.read() : nil
     }
 
-    /// Writes the records that a file lacks.
+    /// Writes all records into a file, also those that it seems to have.
     ///
     /// - Returns: The ranges that the file must now have on the disk, and the records that are lost.
     private func restore(
@@ -102,7 +102,7 @@ struct StoreReplay {
         var (ranges, lost): ([WrittenRange], [WALRecord]) = ([], [])
         for run in runs {
             var bytes = try file.bytes(at: run.position, count: run.length)
-            var (storedCount, isChanged) = (bytes.count, false)
+            var storedCount = bytes.count
             bytes += repeatElement(0, count: run.length - storedCount)
             for found in run.records {
                 let start = Int(found.record.position - run.position)
@@ -113,10 +113,10 @@ struct StoreReplay {
                     continue
                 }
                 bytes.replaceSubrange(range, with: sound)
-                (storedCount, isChanged) = (max(storedCount, range.upperBound), true)
+                storedCount = max(storedCount, range.upperBound)
             }
             bytes.removeLast(run.length - storedCount)
-            if isChanged { try file.write(bytes, at: run.position) }
+            try file.write(bytes, at: run.position)
             ranges.append(WrittenRange(bytes, at: run.position))
         }
         return (ranges, lost)
@@ -129,7 +129,9 @@ struct StoreReplay {
         in directory: String, on fileSystem: any FileSystem
     ) throws(FileError) -> [WALRecord] {
         guard !records.isEmpty else { return [] }
-        if let (ranges, lost) = try? restore(store), store.secure(ranges) { return lost }
+        if let (ranges, lost) = try? restore(store), store.secure(rewritten: ranges) {
+            return lost
+        }
         var lost: [WALRecord] = []
         store = try store.renew(upTo: store.size(), in: directory, on: fileSystem) {
             copy throws(FileError) in lost = try restore(copy).lost
