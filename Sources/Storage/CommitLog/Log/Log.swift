@@ -314,7 +314,8 @@ public final class Log {
             markersEnd: max(transactions.markersEnd, start < localStart ? localStart : .zero),
             aborted: transactions.aborted,
             damages: damages, size: size, cleanOffset: cleaning.cleanOffset, closed: closed,
-            active: active.view(in: directory, on: fileSystem, isClosed: false))
+            active: active.view(in: directory, on: fileSystem, isClosed: false),
+            hasUnindexedDamage: !damages.isEmpty && (regions.isEmpty || awaitsRewrite))
     }
 
     /// The number of segments.

@@ -13,8 +13,7 @@ extension LogSnapshot {
     public func recordWithMaxTimestamp(
         inflatedSizeMax: Int
     ) throws(LogError) -> (offset: Offset, timestamp: Timestamp)? {
-        // The indexes lack the timestamps of the records that a start has found damaged.
-        try requireIntact(from: logStartOffset, to: highWatermark)
+        try requireKnownTimestamps(before: highWatermark)
         guard let candidate = try batchWithMaxTimestamp(from: logStartOffset) else { return nil }
         let record = try maxRecord(of: candidate, inflatedSizeMax)
         guard candidate.frame.baseOffset < logStartOffset,

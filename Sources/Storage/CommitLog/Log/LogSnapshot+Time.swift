@@ -19,11 +19,10 @@ extension LogSnapshot {
             let found = try firstRecord(
                 atOrAfter: timestamp, inSegment: number, inflatedSizeMax: inflatedSizeMax)
             guard let found else { continue }
-            // The indexes lack the timestamps of the records that a start has found damaged.
-            try requireIntact(from: logStartOffset, to: found.offset)
+            try requireKnownTimestamps(before: found.offset)
             return found
         }
-        try requireIntact(from: logStartOffset, to: highWatermark)
+        try requireKnownTimestamps(before: highWatermark)
         return nil
     }
 

@@ -32,6 +32,8 @@ public struct LogSnapshot: Sendable {
     public let cleanOffset: Offset
     let closed: [Segment]
     let active: Segment
+    /// Whether a start has found ``damages``, so that the indexes lack their timestamps.
+    var hasUnindexedDamage = false
 
     /// The state of the log's archive, if it has one.
     package var archive: ArchiveState? { archiveEntry?.state }
@@ -111,12 +113,17 @@ public struct LogSnapshot: Sendable {
     }
 
     /// Throws if offsets are lost, so that no read passes over them as if compaction had removed them.
-    func requireIntact(from start: Offset, to end: Offset) throws(LogError) {
+    private func requireIntact(from start: Offset, to end: Offset) throws(LogError) {
         guard start < end,
             let damage = damages.first(where: { $0.offsets.overlaps(start.rawValue..<end.rawValue) }
             )
         else { return }
         throw .damaged(damage)
+    }
+
+    /// Throws if the answer of a query by time may be among damaged records before an offset.
+    func requireKnownTimestamps(before end: Offset) throws(LogError) {
+        if hasUnindexedDamage { try requireIntact(from: logStartOffset, to: end) }
     }
 
     /// Reads batches from the end of the log without blocking on the disk.

@@ -69,6 +69,18 @@ struct DamagedTimeQueryTests {
         #expect(try snapshot.firstRecord(atOrAfter: .none, inflatedSizeMax: 1 << 20)?.offset == 0)
     }
 
+    @Test("is answered beside damaged records that were indexed before")
+    func lateDamage() throws {
+        try harness.log.sync()
+        let size = Int(try #require(harness.log.closed.first).size)
+        harness.disk.flipBit(LogHarness.store(0), at: size - 1)
+        let check = try #require(harness.log.check(ofStore: LogHarness.store(0)))
+        _ = try harness.log.apply(check.run())
+        try #require(harness.log.snapshot.damages.map(\.offsets) == [0..<1])
+        #expect(try withHighest() == Offset(1))
+        #expect(try firstAtHighest() == Offset(1))
+    }
+
     @Test("passes over damaged bytes without records")
     func damagedHead() throws {
         harness.disk.flipBit(LogHarness.store(1), at: StoreHeader.size)
