@@ -46,28 +46,13 @@ struct ObjectSalvage {
     /// Finds objects in the bucket for the log entries that a manifest lacks, and adds them to the
     /// manifest; blocks.
     ///
-    /// - Returns: The segment objects that were found, and that share entries with another such
-    ///   object. Nothing tells which of them the lost manifest listed.
+    /// - Returns: The segment objects that may be duplicates, whether they were added or not.
     func fillHoles(of manifest: inout Manifest) throws(BucketError) -> Set<ObjectReference> {
-        let segments = try fillHoles(of: &manifest.rows, as: .segment) {
+        let duplicates = try fillHoles(of: &manifest.rows, as: .segment) {
             Manifest(rows: $0).segmentHoles(in: state)
         }
         try fillHoles(of: &manifest.tail, as: .tail) { Manifest(tail: $0).tailHoles(in: state) }
-        return Self.overlappingObjects(among: segments)
-    }
-
-    /// The objects that have an entry in common with another one.
-    private static func overlappingObjects(among rows: [Manifest.Row]) -> Set<ObjectReference> {
-        var overlapping: Set<ObjectReference> = []
-        // Of the rows so far, the one that ends last.
-        var furthest: Manifest.Row?
-        for row in rows.sorted(by: { $0.first < $1.first }) {
-            if let furthest, row.first < furthest.end {
-                overlapping.formUnion([furthest.object, row.object])
-            }
-            if furthest.map({ $0.end < row.end }) ?? true { furthest = row }
-        }
-        return overlapping
+        return duplicates
     }
 
     /// Completes `rows` with objects of one kind that hold the missing log entries.
@@ -75,19 +60,32 @@ struct ObjectSalvage {
     /// If two objects have different entries at the same index, neither is added, since either may
     /// date from before a rollback of the cluster.
     ///
-    /// - Returns: The rows of all objects that were considered.
+    /// - Returns: The objects that may be duplicates.
     @discardableResult
     private func fillHoles(
         of rows: inout [Manifest.Row], as kind: ObjectKeys.Kind,
         holes: ([Manifest.Row]) -> [Range<LogPosition>]
-    ) throws(BucketError) -> [Manifest.Row] {
-        guard !holes(rows).isEmpty else { return [] }
+    ) throws(BucketError) -> Set<ObjectReference> {
+        let missing = holes(rows)
+        guard !missing.isEmpty else { return [] }
         let known = Set(rows.map(\.object))
         var found: [Manifest.Row] = []
+        var unreadable: [ObjectReference] = []
         for entry in unreferencedObjects(kind, besides: rows) {
-            if let row = try rebuildRow(of: entry) { found.append(row) }
+            if let row = try rebuildRow(of: entry) {
+                found.append(row)
+            } else {
+                unreadable.append(entry.object)
+            }
         }
-        fill(&rows, from: found, holes: holes)
+        let duplicates = PossibleDuplicates.objects(among: found, besides: rows, unreadable)
+        // A repair copies a duplicate, which would fail each time for a damaged one.
+        var usable: [Manifest.Row] = []
+        for row in found where missing.contains(where: (row.first..<row.end).overlaps) {
+            if duplicates.contains(row.object), try !isIntact(row, kind) { continue }
+            usable.append(row)
+        }
+        fill(&rows, from: usable, holes: holes)
         let archive = LogArchive(of: log, state, from: UncachedSource(bucket))
         for row in rows where !known.contains(row.object) && !row.object.serial.isRescue {
             for other in found where Self.mayConflict(row.object, other.object) {
@@ -96,7 +94,22 @@ struct ObjectSalvage {
                 break
             }
         }
-        return found
+        return duplicates
+    }
+
+    /// Whether all blocks of an object match their checksums; blocks.
+    private func isIntact(_ row: Manifest.Row, _ kind: ObjectKeys.Kind) throws(BucketError) -> Bool
+    {
+        do throws(BucketError) {
+            let source = UncachedSource(bucket)
+            let file = try ObjectFile(of: row, as: kind, in: log, from: source)
+            for part in file.blocks(file.footer.blockChecksums.indices) {
+                _ = try source.block(part)
+            }
+            return true
+        } catch  where error.isLoss {
+            return false
+        }
     }
 
     /// Whether two objects may have different log entries at the same index.
@@ -125,6 +138,7 @@ struct ObjectSalvage {
             guard let row = try rebuildRow(of: entry),
                 row.object.serial.isRescue || checksums.contains(row.object.checksum)
             else { continue }
+            if !row.object.serial.isRescue, try !isIntact(row, .segment) { continue }
             found.append(row)
         }
         var filled = rows.filter { !objects.contains($0.object) }

@@ -55,6 +55,9 @@ struct ObjectWriter: Sendable {
 
     /// Copies the entries of a manifest row into a new segment object, and returns its row.
     ///
+    /// If the row ends inside a frame that skips entries, no object can have exactly its entries, and
+    /// the result is the row itself.
+    ///
     /// - Parameter term: The last term of the preceding object.
     mutating func putCopy(of row: Manifest.Row, after term: Term, in bucket: any Bucket)
         throws(BucketError) -> Manifest.Row
@@ -64,12 +67,12 @@ struct ObjectWriter: Sendable {
             row.first..<row.end, of: file, size: row.size, footer: file.footer,
             newestTime: row.newestTime)
         do throws(Upload.Failure) {
+            // The copy does not use the disk.
             return try put(slice, .segment, after: term, in: bucket, pacing: NoPacing())
         } catch {
-            switch error {
-            case .local(let error): throw file.cause(of: error)
-            case .bucket(let error): throw file.failure ?? error
-            }
+            if let failure = file.failure { throw failure }
+            if case .bucket(let error) = error { throw error }
+            return row
         }
     }
 

@@ -17,7 +17,7 @@ internal import Records
 /// and a follower's replacements for lost objects. This makes it safe to delete an older object that
 /// a committed manifest omits: no later manifest will list that object, unless the committed manifest
 /// refers to lost objects. If the previous manifest is lost, an object counts as one of its objects
-/// only if no other object has any of its entries.
+/// unless it is among the ``PossibleDuplicates``.
 package struct Upload: Sendable {
     /// The reason for a failed step.
     package enum Failure: Error {
@@ -108,9 +108,11 @@ package struct Upload: Sendable {
             }
         }
         if let row = copies.popFirst() {
-            try Self.inBucket { () throws(BucketError) in
-                try replaceWithCopy(row, in: &manifest, in: bucket)
-            }
+            let term = manifest.rows.lastTerm(before: row.first)
+            manifest.rows.insertReplacingOverlaps(
+                try Self.inBucket { () throws(BucketError) in
+                    try writer.putCopy(of: row, after: term, in: bucket)
+                })
         } else if let slice = segments.popFirst() {
             let term = manifest.rows.lastTerm(before: slice.first)
             manifest.rows.insertReplacingOverlaps(
@@ -163,20 +165,6 @@ package struct Upload: Sendable {
         manifest = Manifest(rows: base.rows, tail: kept)
         segments = plan.segments[...]
         tail = plan.tail[...]
-    }
-
-    /// Copies the object of a row, and lists the copy in its place.
-    private mutating func replaceWithCopy(
-        _ row: Manifest.Row, in manifest: inout Manifest, in bucket: any Bucket
-    ) throws(BucketError) {
-        let term = manifest.rows.lastTerm(before: row.first)
-        do throws(BucketError) {
-            manifest.rows.insertReplacingOverlaps(
-                try writer.putCopy(of: row, after: term, in: bucket))
-        } catch  where error.reason == .damagedObject {
-            // Every retry would choose this object again, and so hold up the log's uploads. Its
-            // row stays, and a reader or a deep check reports the damage.
-        }
     }
 
     /// Writes the next object that holds no records.

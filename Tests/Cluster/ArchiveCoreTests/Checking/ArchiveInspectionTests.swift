@@ -162,6 +162,27 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
+        "a rebuilt manifest lists a copy of the intact one of two duplicates",
+        arguments: [false, true], [false, true])
+    func damagedDuplicate(harmsFirst: Bool, harmsFooter: Bool) throws {
+        let harness = try ArchiveHarness(segmentSize: 3 << 20)
+        try harness.lead()
+        for _ in 0..<5 { try harness.append(times: [1], size: 900_000) }
+        try harness.settle()
+        _ = try harness.put(seed: 1)
+        try harness.tier()
+        let twins = harness.bucket.keys.filter { $0.hasSuffix(".segment") }
+        try #require(twins.count == 2)
+        let harmed = twins[harmsFirst ? 0 : 1]
+        let size = try #require(harness.bucket[harmed]).count
+        harness.bucket[harmed]?[harmsFooter ? size - 1 : 200] ^= 1
+        remove(".manifest", from: harness)
+        #expect(try mend(harness) == 1)
+        for key in twins { harness.bucket[key] = nil }
+        #expect(try harness.records() == harness.retained)
+    }
+
+    @Test(
         "an irreplaceable lost object stays in the manifest, so that an operator can put it back",
         arguments: [false, true])
     func putBack(withoutManifest: Bool) throws {
