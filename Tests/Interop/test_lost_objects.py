@@ -249,7 +249,8 @@ def test_a_move_waits_for_the_upload_of_the_last_copy(make_site):
     eventually(lambda: site.attempt("topic", "config", "orders", *KEPT).returncode == 0, SECONDS,
                "a controller")
     stores = sorted(site.first.data.glob(f"partitions/{site.folder('orders')[5:]}-0*/*.store"))
-    kept = sum(each.stat().st_size for each in stores[2:])
+    # Up to half of the active store is spare room, which does not count for retention.
+    kept = sum(each.stat().st_size for each in stores[2:-1]) + stores[-1].stat().st_size // 2
     site.run("topic", "config", "orders", "--set", f"local.retention.bytes={kept}")
     wait_for_first_stores(site, [False, False, True])
     site.run("topic", "config", "orders", "--set", "local.retention.bytes=-2")
