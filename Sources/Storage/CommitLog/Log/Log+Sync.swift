@@ -73,6 +73,8 @@ extension Log {
         let isNew =
             !active.isEmpty && lastCheckpoint?.segment != active.baseOffset && !awaitsRewrite
         if checkpointIsDue || isNew || bytesSinceCheckpoint >= settings.checkpointInterval {
+            // Leave the sync of the name to the ticket: this thread also serves other logs.
+            if exchange(&checkpointNameIsDoubtful, with: false) { directoryIsUnsynced = true }
             checkpoint = try prepareCheckpoint(isClean: false)
         }
         ticketIsOut = true
@@ -238,19 +240,20 @@ extension Log {
         settings.commitRule == .byCaller ? Checkpoint.fileSize : Checkpoint.shortFileSize
     }
 
-    /// Opens the checkpoint file; creates it with space for all slots, so that a full disk cannot
-    /// block them.
+    /// Opens the checkpoint file, and makes its name durable.
+    ///
+    /// The file has space for all slots, so that a full disk cannot block them.
     func openCheckpointFile() throws(LogError) -> any File {
         if let checkpointFile { return checkpointFile }
         let path = directory + "/" + SegmentName.checkpoint
         do throws(FileError) {
-            let file: any File
-            if try fileSystem.status(of: path) == nil {
-                file = try makeCheckpointFile(path, [])
-                try fileSystem.syncDirectory(directory)
-            } else {
-                file = try oldCheckpointFile(path)
+            switch try fileSystem.status(of: path)?.size {
+            case nil: try replaceCheckpointFile(path, slots: [])
+            case let size? where size < UInt64(roomForCheckpoints): try extendCheckpointFile(path)
+            case .some: if checkpointNameIsDoubtful { try fileSystem.syncDirectory(directory) }
             }
+            checkpointNameIsDoubtful = false
+            let file = try fileSystem.open(path, .readWrite)
             checkpointFile = file
             return file
         } catch {
@@ -260,46 +263,39 @@ extension Log {
         }
     }
 
-    private func makeCheckpointFile(
-        _ path: String, _ slots: [UInt8]
-    ) throws(FileError) -> any File {
-        let file = try fileSystem.open(path, .create)
-        let rest = [UInt8](repeating: 0, count: max(0, roomForCheckpoints - slots.count))
-        try file.write(slots + rest, at: 0)
-        try file.sync()
-        return file
+    /// Writes a checkpoint file under another name, and renames it once it is synced.
+    ///
+    /// If the first sync of a file fails, later syncs may never write its pages to the disk. So no
+    /// such file gets the name, and a start need not doubt the file that it finds.
+    private func replaceCheckpointFile(_ path: String, slots: [UInt8]) throws(FileError) {
+        let newPath = directory + "/" + SegmentName.newCheckpoint
+        if try fileSystem.status(of: newPath) != nil { try fileSystem.remove(newPath) }
+        let file = try fileSystem.open(newPath, .create)
+        do throws(FileError) {
+            try file.write(slots + repeatElement(0, count: roomForCheckpoints - slots.count), at: 0)
+            try file.sync()
+        } catch {
+            // Free the disk space; after other errors, the next start removes the file.
+            if error.reason == .noSpace { try fileSystem.remove(newPath) }
+            throw error
+        }
+        try fileSystem.rename(newPath, to: path)
+        try fileSystem.syncDirectory(directory)
     }
 
-    /// Opens the existing checkpoint file, replacing it with a copy after an unclean stop.
-    ///
-    /// If an earlier sync of the old file failed, later syncs may never write its pages to the
-    /// disk.
-    private func oldCheckpointFile(_ path: String) throws(FileError) -> any File {
+    /// Adds the slots that the checkpoint file lacks.
+    private func extendCheckpointFile(_ path: String) throws(FileError) {
         let old = try fileSystem.open(path, .readWrite)
-        let size = try old.size()
-        if checkpointFileIsDoubtful {
-            let newPath = directory + "/" + SegmentName.newCheckpoint
-            if try fileSystem.status(of: newPath) != nil { try fileSystem.remove(newPath) }
-            do throws(FileError) {
-                let count = min(Int(clamping: size), Checkpoint.fileSize)
-                _ = try makeCheckpointFile(newPath, try old.bytes(at: 0, count: count))
-                try fileSystem.rename(newPath, to: path)
-                try fileSystem.syncDirectory(directory)
-                checkpointFileIsDoubtful = false
-                return try fileSystem.open(path, .readWrite)
-            } catch  where error.reason == .noSpace {
-                // A log that has space for its checkpoints works on a full disk; a lost checkpoint
-                // only costs a longer scan.
-                if try fileSystem.status(of: newPath) != nil { try fileSystem.remove(newPath) }
-                try fileSystem.syncDirectory(directory)
-            }
-        }
-        if size < UInt64(roomForCheckpoints) {
-            let room = [UInt8](repeating: 0, count: roomForCheckpoints - Int(size))
-            try old.write(room, at: size)
+        let slots = try old.bytes(at: 0, count: roomForCheckpoints)
+        do throws(FileError) {
+            try replaceCheckpointFile(path, slots: slots)
+        } catch  where error.reason == .noSpace {
+            // The old file's last block has room even on a full disk.
+            let room = [UInt8](repeating: 0, count: roomForCheckpoints - slots.count)
+            try old.write(room, at: UInt64(slots.count))
             try old.sync()
+            try fileSystem.syncDirectory(directory)
         }
-        return old
     }
 
     /// Creates a checkpoint of the whole log; the caller syncs the data before writing it.

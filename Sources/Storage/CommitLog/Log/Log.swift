@@ -113,9 +113,9 @@ public final class Log {
     var ticketIsOut = false
 
     var checkpointFile: (any File)?
-    /// After an unclean stop, the disk may have an older checkpoint file than the page cache, even
-    /// after a sync.
-    var checkpointFileIsDoubtful: Bool
+    /// After an unclean stop, the disk may lack the name of the checkpoint file, or have an older file
+    /// under that name.
+    var checkpointNameIsDoubtful: Bool
     var checkpointSequence: UInt64
     /// Bytes written since the last sync began.
     var unsyncedBytes: UInt64 = 0
@@ -195,7 +195,7 @@ public final class Log {
         let needsSync = result.needsSync(settings, vouched)
         // After a process crash, the page cache may show directory entries that the disk lacks.
         directoryIsUnsynced = needsSync && result.isDoubtful
-        checkpointFileIsDoubtful = result.isDoubtful
+        checkpointNameIsDoubtful = result.isDoubtful
         checkpointIsDue = needsSync
         vouchedIndex = result.vouchedIndex(needsSync)
         bytesSinceCheckpoint = result.report.scannedBytes

@@ -99,6 +99,7 @@ struct LogRecovery {
             }
             return try makeNew()
         }
+        if creationWasInterrupted { return try makeNew() }
         report.checkpointWasLost = checkpoint == nil
         checkpoint = checkpoint.map(survey.movedPastCleaned)
         try chooseStart()
@@ -175,6 +176,14 @@ struct LogRecovery {
         return DurableExtent(index: checkpoint.nextIndex.previous, end: checkpoint.nextOffset)
     }
 
+    /// Whether ``makeNew()`` has written the checkpoint file and nothing else.
+    ///
+    /// The sync of that file may have failed, so it has to be written anew.
+    private var creationWasInterrupted: Bool {
+        settings.commitRule == .byCaller && checkpoint == .ofEmptyLog(survey.group)
+            && survey.stores.isEmpty && survey.damages.isEmpty && vouched == .none
+    }
+
     /// Creates the files of a new log.
     private mutating func makeNew() throws(LogError) -> Result {
         for base in survey.unfinished { try remove(segment: base) }
@@ -185,7 +194,7 @@ struct LogRecovery {
         var first: Checkpoint?
         if settings.commitRule == .byCaller {
             let checkpoint = Checkpoint.ofEmptyLog(survey.group)
-            // A power failure during an earlier attempt may have left a file without a valid slot.
+            // An earlier attempt may have left a file that has no valid slot, or is not on the disk.
             try remove(name: SegmentName.checkpoint)
             try onDisk { () throws(FileError) in try write(checkpoint) }
             first = checkpoint

@@ -92,7 +92,7 @@ extension Log {
         let checksum = termHistoryChecksum()
         termHistoryFile?.isWritten = true
         checkpointFile = nil
-        checkpointFileIsDoubtful = false
+        checkpointNameIsDoubtful = false
         checkpointSequence = content.checkpointSequence
         checkpointIsDue = false
         bytesSinceCheckpoint = 0

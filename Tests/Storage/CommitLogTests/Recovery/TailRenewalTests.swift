@@ -101,6 +101,64 @@ struct TailRenewalTests {
         #expect(try third.numbers() == Array(0..<5))
     }
 
+    @Test("needs no new checkpoint file, unless the creation of a replica's log has failed")
+    func renewsFirstCheckpoint() throws {
+        let disk = SimulatedFileSystem()
+        disk.faults.sync = .onCall(1)
+        disk.faults.pathPart = "checkpoint"
+        #expect(throws: LogError.self) { try ReplicaHarness(disk: disk) }
+        disk.crashKeepingCache()
+        disk.faults = FaultPlan()
+        let second = try ReplicaHarness(disk: disk, seed: 2)
+        try second.lead(1, 0..<5)
+        try second.log.close()
+        disk.crash()
+        let third = try second.reopened()
+        #expect(third.log.recovery.wasClean)
+    }
+
+    @Test("leaves the syncs of a replica's first checkpoint after a start to the ticket")
+    func firstCheckpointAfterStart() throws {
+        let first = try ReplicaHarness()
+        try first.lead(1, 0..<5)
+        try first.log.sync()
+        first.disk.crashKeepingCache()
+        let second = try first.reopened { $0.checkpointInterval = 1 }
+        try second.lead(2, 5..<6)
+        second.disk.traceLast(100)
+        let known = second.disk.trace.count
+        let ticket = try #require(try second.log.beginSync())
+        #expect(!second.disk.trace.dropFirst(known).contains { $0.hasPrefix("sync") })
+        second.log.endSync(ticket, ticket.run())
+        let syncs = second.disk.trace.dropFirst(known).filter { $0.hasPrefix("sync") }
+        #expect(syncs.last?.contains("checkpoint") == true)
+    }
+
+    @Test("does not lose a checkpoint with the name of its file", arguments: [false, true])
+    func checkpointName(closes: Bool) throws {
+        let first = try ReplicaHarness()
+        try first.lead(1, 0..<5)
+        try first.log.sync()
+        // The file is replaced, as by a process that was killed before it synced the directory.
+        let (disk, path) = (first.disk, LogHarness.directory + "/checkpoint")
+        let copy = try disk.open(path + ".new", .create)
+        try copy.write(try #require(disk.contents(path)), at: 0)
+        try copy.sync()
+        try disk.rename(path + ".new", to: path)
+        disk.crashKeepingCache()
+        let vouched = DurableExtent(index: first.log.lastIndex, end: first.log.nextOffset)
+        let second = try ReplicaHarness(disk: disk, seed: 2, vouched: vouched) {
+            if !closes { $0.checkpointInterval = 1 }
+        }
+        try second.append(5..<6)
+        try closes ? second.log.close() : second.log.sync()
+        for seed in 1...20 as ClosedRange<UInt64> {
+            let survivor = disk.copy(seed: seed)
+            survivor.crash()
+            #expect(try ReplicaHarness(disk: survivor, seed: 3).log.recovery.scannedBytes == 0)
+        }
+    }
+
     /// Turns bytes of the first store into zeros when a start removes a file, which follows its scan.
     private struct Reclaiming: ForwardingFileSystem {
         let disk: SimulatedFileSystem
