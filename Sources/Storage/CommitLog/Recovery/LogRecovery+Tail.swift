@@ -74,9 +74,13 @@ extension LogRecovery {
         _ number: Int, after durable: LogIndex, end: UInt64
     ) throws(LogError) -> UInt64 {
         let store = found[number].store
+        var from = number == startSegment ? startPosition : UInt64(StoreHeader.size)
+        let delta = Int64(durable.distance(from: store.header.baseIndex))
+        if let entry = found[number].builder.index.view.entry(atOrBeforeIndex: delta) {
+            from = max(from, UInt64(entry.position))
+        }
         let scanner = StoreScanner(
-            store.file, group: survey.group, salt: store.header.salt,
-            from: number == startSegment ? startPosition : UInt64(StoreHeader.size), end: end)
+            store.file, group: survey.group, salt: store.header.salt, from: from, end: end)
         return try onDisk { () throws(FileError) in
             var start = scanner.position
             while case .frame(let frame) = try scanner.next(checkingPayloads: false) {
