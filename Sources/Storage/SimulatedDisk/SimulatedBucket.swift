@@ -16,6 +16,7 @@ package final class SimulatedBucket: Bucket {
         /// A deletion has no bytes.
         var late: [(key: String, bytes: [UInt8]?)] = []
         var deleted: [String] = []
+        var undeletable: Set<String> = []
         var dropPercent = 0
         /// A generator of its own, so that dropped writes change no other fault.
         var drops: SplitMix64
@@ -58,6 +59,12 @@ package final class SimulatedBucket: Bucket {
     package var dropPercent: Int {
         get { state.withLock { $0.dropPercent } }
         set { state.withLock { $0.dropPercent = newValue } }
+    }
+
+    /// The keys whose deletion always fails.
+    package var undeletable: Set<String> {
+        get { state.withLock { $0.undeletable } }
+        set { state.withLock { $0.undeletable = newValue } }
     }
 
     /// The keys of all objects, ascending.
@@ -103,7 +110,10 @@ package final class SimulatedBucket: Bucket {
         try write(bytes, to: key)
     }
 
-    package func delete(_ key: String) throws(BucketError) { try write(nil, to: key) }
+    package func delete(_ key: String) throws(BucketError) {
+        guard !undeletable.contains(key) else { throw Self.unavailable }
+        try write(nil, to: key)
+    }
 
     private func write(_ bytes: [UInt8]?, to key: String) throws(BucketError) {
         let hasFailed = state.withLock { state in

@@ -54,6 +54,8 @@ final class BucketSweeper {
     /// may have uploaded them. Such a clone writes a restore point in the meantime. This cluster
     /// then notices the clone, and stops all deletions.
     private var orphans: Set<LogID> = []
+    /// The orphans that two scheduled sweeps have found, until their objects are deleted.
+    private var expiredOrphans: Set<LogID> = []
     /// For each log that has recently lost objects, the number of the last restore point that may
     /// still refer to the lost objects.
     private var lastPointWithLoss: [LogID: UInt64] = [:]
@@ -67,11 +69,11 @@ final class BucketSweeper {
     /// Begins a sweep, unless the previous sweep is still running.
     ///
     /// - Parameters:
-    ///   - includingOrphans: Whether the sweep notes and deletes ``orphans``. A retry does not, since
-    ///     it would shorten the time for which they are kept.
+    ///   - isScheduled: False for a retry, which neither notes nor expires ``orphans``: that would
+    ///     shorten the time for which they are kept.
     ///   - decided: Called once the sweep has chosen what to delete, or has been skipped or has
     ///     failed. The controller may then begin the next restore point.
-    func beginSweep(includingOrphans: Bool, decided: @escaping () -> Void) {
+    func beginSweep(isScheduled: Bool, decided: @escaping () -> Void) {
         guard phase == .idle else { return decided() }
         let remote = context.state.remote
         guard !remote.isHolding else {
@@ -88,7 +90,7 @@ final class BucketSweeper {
         }
         .run { [self] result in
             if case .success(.logs(let logs, let sweep)) = result {
-                sweepLogs(logs, includingOrphans: includingOrphans, by: sweep)
+                sweepLogs(logs, isScheduled: isScheduled, by: sweep)
                 decided()
             } else {
                 decided()
@@ -172,7 +174,7 @@ final class BucketSweeper {
     }
 
     /// Deletes the unreferenced objects of the logs that may have any, and then ends the sweep.
-    private func sweepLogs(_ logs: [LogID], includingOrphans: Bool, by sweep: BucketSweep) {
+    private func sweepLogs(_ logs: [LogID], isScheduled: Bool, by sweep: BucketSweep) {
         phase = .deleting
         var topics = sweep.topics.union(context.state.topics.map(\.id))
         if !context.settings.layout.hasPeers { topics.insert(RaftGroupID.consumerGroups.topic) }
@@ -180,12 +182,16 @@ final class BucketSweeper {
             sweep.clusters == lastSweptClusters
             ? lastSweptStates.filter { topics.contains($0.key.topic) } : [:]
         lastSweptClusters = sweep.clusters
+        if isScheduled {
+            expiredOrphans = orphans
+            orphans = Set(logs.filter { !topics.contains($0.topic) })
+        }
         let due = logs.filter {
             topics.contains($0.topic)
                 ? sweep.retainedStates[$0]?.oldest != lastSweptStates[$0]
-                : includingOrphans && orphans.contains($0)
+                : expiredOrphans.contains($0)
         }
-        if includingOrphans { orphans = Set(logs.filter { !topics.contains($0.topic) }) }
+        expiredOrphans.formIntersection(due)
         var deletedCount = 0
         var loss: Fault?
         Steps { [self] next in
@@ -230,6 +236,7 @@ final class BucketSweeper {
         }
         .map { [self] count in
             guard let count else { return 0 }
+            expiredOrphans.remove(log)
             lastSweptStates[log] = sweep.retainedStates[log]?.oldest
             return count
         }

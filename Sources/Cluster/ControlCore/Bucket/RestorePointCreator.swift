@@ -164,7 +164,7 @@ final class RestorePointCreator {
             return
         }
         phase = .awaitingSweep
-        sweeper.beginSweep(includingOrphans: isSweepDue) { self.phase = .idle }
+        sweeper.beginSweep(isScheduled: isSweepDue) { self.phase = .idle }
     }
 
     /// Makes one restore point: collects the states of all logs, and stores them in the bucket.

@@ -60,6 +60,22 @@ struct BucketSweeperTests {
         #expect(server.bucket[orphan] == nil)
     }
 
+    @Test("a retry deletes the objects of an unknown topic that the failed sweep had to delete")
+    func retryOfOrphan() throws {
+        let server = try StandaloneServer(pointsPerSweep: 4)
+        try server.pass(untilPoint: 1)
+        server.bucket[orphan] = [1]
+        try server.pass(untilPoint: 7)
+        server.bucket.undeletable = [orphan]
+        try server.pass(untilPoint: 9)
+        #expect(!server.permit.failures.isEmpty)
+
+        server.bucket.undeletable = []
+        try server.pass(untilPoint: 10)
+        #expect(server.permit.failures.isEmpty)
+        #expect(server.bucket[orphan] == nil)
+    }
+
     @Test("a sweep deletes nothing while a restored cluster needs this cluster's objects")
     func heir() throws {
         let heir = StoreID(rawValue: 2)
