@@ -69,12 +69,14 @@ def measure_all(options: argparse.Namespace) -> Run:
 
 
 def turns(case: Case, options: argparse.Namespace) -> list[str]:
-    """The subjects in the order of their trials."""
+    """The subjects in the order of their trials, which each round reverses: the order matters."""
     others = [OTHER] if options.other and case.kind not in OWN_KINDS else []
     # Partitions with several replicas sync each write, whatever their durability.
     chosen = options.durability or ([targets.SYNCED] if options.short else DURABILITIES)
     ours = chosen if case.servers == 1 else [targets.SYNCED]
-    return [*ours, *others] * (1 if case.kind == "long" else options.runs)
+    subjects = [*ours, *others]
+    return [subject for number in range(1 if case.kind == "long" else options.runs)
+            for subject in (reversed(subjects) if number % 2 else subjects)]
 
 
 def measure(case: Case, options: argparse.Namespace) -> Result:
@@ -87,10 +89,12 @@ def measure(case: Case, options: argparse.Namespace) -> Result:
             # One failure must not discard a run of hours.
             result.failures.append(f"{subject}: {error}")
             continue
-        if case.kind == "speed" and subject == targets.SYNCED:
+        result.rounds.setdefault(subject, []).append(figures)
+    if case.kind == "speed":
+        # Between the trials, these writes would disturb one subject more than the other.
+        for figures in result.rounds.get(targets.SYNCED, []):
             rate = load.synced_bytes_per_second(options.dir, DEVICE_SECONDS * options.scale)
             figures["device_records_per_second"] = rate / RECORD_BYTES
-        result.rounds.setdefault(subject, []).append(figures)
     return result
 
 
