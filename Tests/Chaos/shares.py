@@ -18,6 +18,9 @@ GROUP, DEAD_LETTERS = "share", "dlq.share"
 # More members than partitions, so that they share some.
 MEMBERS = PARTITIONS + 1
 LOCK_SECONDS, COMMIT_SECONDS, WORK_SECONDS = 4, 10.0, 0.1
+# An acknowledgement waits for two writes of the share state, and each of them for up to three syncs.
+# With the slow syncs of lasting.py, the other clients' timeout would cut many of them off.
+REQUEST_SECONDS = 5
 SETTINGS = {
     "share.auto.offset.reset": "earliest", "share.record.lock.duration.ms": LOCK_SECONDS * 1000,
     "share.session.timeout.ms": SESSION_SECONDS * 1000, "share.heartbeat.interval.ms": 1000,
@@ -40,7 +43,8 @@ class Member(Client):
 
     def run(self) -> None:
         with ShareConsumer({"bootstrap.servers": self.kafka, "group.id": GROUP,
-                            "share.acknowledgement.mode": "explicit", **CONNECTION}) as client:
+                            "share.acknowledgement.mode": "explicit", **CONNECTION,
+                            "socket.timeout.ms": REQUEST_SECONDS * 1000}) as client:
             client.subscribe([self.topic])
             # librdkafka has one fetch at a time, and begins the next one in a poll after it has
             # returned the records. A fetch can outlast empty polls.
