@@ -158,6 +158,22 @@ def test_a_server_without_peers_keeps_its_clients_waiting(binary, tmp_path):
         server.kill()
 
 
+def test_a_confirmed_trim_on_a_slow_disk_outlasts_a_kill(binary, tmp_path):
+    server = FaultyDiskServer(binary, tmp_path).start()
+    try:
+        client = Client(server.channel())
+        client.create("orders")
+        client.produce("orders", [b"deleted", b"kept"])
+        server.set_delays(syncs=300)
+        server.command("topic", "trim", "orders", "--before", "1", "--yes")
+        server.crash()
+        server.mend_disk()
+        server.start()
+        assert server.command("consume", "orders") == "kept\n"
+    finally:
+        server.kill()
+
+
 def test_a_new_topic_on_a_slow_disk_holds_up_no_producer(binary, tmp_path):
     server = FaultyDiskServer(binary, tmp_path).start()
     try:

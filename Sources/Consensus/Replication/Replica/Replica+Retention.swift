@@ -23,13 +23,13 @@ extension Replica {
     package var hasCopies: Bool { ask { !$0.isOnlyMember || $0.isRebuilding } }
 
     /// Whether the log start moves by an entry: with copies, and while it lies within an archive.
-    var statesStarts: Bool { hasCopies || log.needsStartEntries }
+    package var statesStarts: Bool { hasCopies || log.needsStartEntries }
 
     /// Deletes the records before an offset.
     ///
     /// - Parameter offset: The new log start offset; `nil` for the high watermark.
-    /// - Returns: The offset that the log start will have reached once this is committed: at once in a
-    ///   group of one.
+    /// - Returns: The offset that the log start will have reached once ``hasDeleted(before:)``
+    ///   is true.
     func deleteRecords(
         before offset: Offset?, into outputs: inout [ReplicaOutput]
     ) throws(DeletionRefusal) -> Offset {
@@ -57,12 +57,14 @@ extension Replica {
         return max(offset, log.logStartOffset)
     }
 
-    /// Whether the records before an offset are deleted, whoever leads next.
+    /// Whether the records before an offset are deleted, whoever leads next and also after a crash.
     ///
     /// A leader may have deleted them while it was its group's only member. The others then have to
     /// learn it first.
     public func hasDeleted(before offset: Offset) -> Bool {
-        log.logStartOffset >= offset && (!hasCopies || log.agreedStart >= offset)
+        guard log.logStartOffset >= offset else { return false }
+        if log.agreedStart >= offset { return true }
+        return !hasCopies && (log.needsStartEntries || log.durableLogStart >= offset)
     }
 
     /// The offset up to which the retention settings delete records; `nil` if they delete none, or if

@@ -6,7 +6,7 @@ internal import RaftCore
 internal import Records
 internal import Replication
 
-/// A deletion of records that waits until its group has committed it.
+/// A deletion of records that waits until its group has committed it, or its only replica synced it.
 struct PendingDeletion {
     typealias Completion = @Sendable (Result<Offset, Fault>) -> Void
 
@@ -31,11 +31,10 @@ extension PartitionReplica {
         let waiting = deletions
         deletions = []
         for deletion in waiting {
+            let leads = replica.raft.role == .leader && replica.raft.term == deletion.term
             if replica.hasDeleted(before: deletion.start) {
                 deletion.complete(.success(log.logStartOffset))
-            } else if replica.raft.role == .leader, replica.raft.term == deletion.term,
-                log.failure == nil
-            {
+            } else if leads || !replica.statesStarts, log.failure == nil {
                 deletions.append(deletion)
             } else {
                 deletion.complete(.failure(uncertainty))

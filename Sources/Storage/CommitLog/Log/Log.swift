@@ -130,7 +130,7 @@ public final class Log {
     /// The highest log start offset known to be on the disk.
     ///
     /// Starts at zero: recovery may have read its checkpoint from the page cache only.
-    var durableLogStart = Offset.zero
+    package internal(set) var durableLogStart = Offset.zero
     /// The idempotent producers, as of the last frame.
     var producers: ProducerTable
     /// Whether the file ``ProducerSnapshot/cutName`` may exist.

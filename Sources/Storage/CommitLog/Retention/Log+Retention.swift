@@ -16,6 +16,8 @@ extension Log {
                 offset, valid: logStartOffset.rawValue..<highWatermark.rawValue)
         }
         moveLogStart(to: offset)
+        // Also for a start that has not moved: recovery may have read it from the page cache only.
+        if durableLogStart < logStartOffset { checkpointIsDue = true }
     }
 
     /// Moves the log start offset past the segments that exceed the retention settings.

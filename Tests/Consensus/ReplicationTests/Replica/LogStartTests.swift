@@ -157,7 +157,10 @@ struct LogStartTests {
         let others = harness.ids.filter { $0 != harness.ids[leader] }
         #expect(try delete(harness, leader, before: 30) == Offset(30))
         let replica = try #require(harness.replica(leader))
-        #expect(replica.hasDeleted(before: Offset(30)), "a single replica writes no entry")
+        #expect(replica.log.logStartOffset == Offset(30), "a single replica writes no entry")
+        #expect(!replica.hasDeleted(before: Offset(30)), "the checkpoint is not synced yet")
+        harness.settle()
+        #expect(replica.hasDeleted(before: Offset(30)))
         harness.perform(.changeMembers(voters: [harness.ids[leader]], learners: others), at: leader)
         #expect(try delete(harness, leader, before: 30) == Offset(30))
         #expect(replica.log.logStartOffset == Offset(30))

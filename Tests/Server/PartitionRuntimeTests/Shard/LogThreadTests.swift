@@ -113,10 +113,11 @@ struct LogThreadTests {
                     }
                 }
             }
-            try await eventually("all are answered", seen: "\(answers.count) are") {
-                answers.count == 50
-            }
             return closing
+        }
+        // A deletion that was accepted waits for a sync.
+        try await eventually("all are answered", seen: "\(answers.count) are") {
+            answers.count == 50
         }
         #expect(answers.faults.allSatisfy { $0.code == .shuttingDown })
         await closing.value
