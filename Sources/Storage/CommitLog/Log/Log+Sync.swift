@@ -265,8 +265,8 @@ extension Log {
 
     /// Writes a checkpoint file under another name, and renames it once it is synced.
     ///
-    /// If the first sync of a file fails, later syncs may never write its pages to the disk. So no
-    /// such file gets the name, and a start need not doubt the file that it finds.
+    /// If the first sync of a file fails, later syncs may never write its pages to the disk. Such a
+    /// file must not get the name, since a start writes to the file that it finds.
     private func replaceCheckpointFile(_ path: String, slots: [UInt8]) throws(FileError) {
         let newPath = directory + "/" + SegmentName.newCheckpoint
         if try fileSystem.status(of: newPath) != nil { try fileSystem.remove(newPath) }

@@ -123,6 +123,7 @@ extension Log {
         try cut.segment.store.sync()
         // A running sync may not have synced the directory yet.
         try fileSystem.syncDirectory(directory)
+        checkpointNameIsDoubtful = false
     }
 
     /// Writes a checkpoint that covers exactly the kept entries.

@@ -113,8 +113,7 @@ public final class Log {
     var ticketIsOut = false
 
     var checkpointFile: (any File)?
-    /// After an unclean stop, the disk may lack the name of the checkpoint file, or have an older file
-    /// under that name.
+    /// Whether an earlier process may have named the checkpoint file without syncing the directory.
     var checkpointNameIsDoubtful: Bool
     var checkpointSequence: UInt64
     /// Bytes written since the last sync began.
@@ -195,7 +194,7 @@ public final class Log {
         let needsSync = result.needsSync(settings, vouched)
         // After a process crash, the page cache may show directory entries that the disk lacks.
         directoryIsUnsynced = needsSync && result.isDoubtful
-        checkpointNameIsDoubtful = result.isDoubtful
+        checkpointNameIsDoubtful = !result.report.isNew
         checkpointIsDue = needsSync
         vouchedIndex = result.vouchedIndex(needsSync)
         bytesSinceCheckpoint = result.report.scannedBytes
@@ -243,6 +242,10 @@ public final class Log {
         case .whenSynced:
             if state == .open, checkpointIsDue {
                 try syncNow()
+            } else if state == .open, !recovery.isNew {
+                // A failed append may have followed the clean stop. Until its truncation is synced,
+                // a power failure could bring it back.
+                try onDisk { () throws(FileError) in try active.store.sync() }
             }
             highWatermark = nextOffset
             (syncedIndex, flushedIndex) = (lastIndex, lastIndex)

@@ -134,28 +134,46 @@ struct TailRenewalTests {
         #expect(syncs.last?.contains("checkpoint") == true)
     }
 
-    @Test("does not lose a checkpoint with the name of its file", arguments: [false, true])
-    func checkpointName(closes: Bool) throws {
-        let first = try ReplicaHarness()
-        try first.lead(1, 0..<5)
-        try first.log.sync()
+    @Test("does not lose a checkpoint with the name of its file")
+    func checkpointName() throws {
+        let first = try LogHarness { $0.commitRule = .whenWritten }
+        try first.append(0..<5)
+        try first.log.close()
         // The file is replaced, as by a process that was killed before it synced the directory.
         let (disk, path) = (first.disk, LogHarness.directory + "/checkpoint")
         let copy = try disk.open(path + ".new", .create)
         try copy.write(try #require(disk.contents(path)), at: 0)
         try copy.sync()
         try disk.rename(path + ".new", to: path)
-        disk.crashKeepingCache()
-        let vouched = DurableExtent(index: first.log.lastIndex, end: first.log.nextOffset)
-        let second = try ReplicaHarness(disk: disk, seed: 2, vouched: vouched) {
-            if !closes { $0.checkpointInterval = 1 }
-        }
+        let second = try LogHarness(disk: disk, seed: 2) { $0.commitRule = .whenWritten }
         try second.append(5..<6)
-        try closes ? second.log.close() : second.log.sync()
+        try second.log.deleteRecords(before: Offset(3))
+        try second.log.sync()
         for seed in 1...20 as ClosedRange<UInt64> {
             let survivor = disk.copy(seed: seed)
             survivor.crash()
-            #expect(try ReplicaHarness(disk: survivor, seed: 3).log.recovery.scannedBytes == 0)
+            #expect(try LogHarness(disk: survivor, seed: 3).log.logStartOffset == Offset(3))
+        }
+    }
+
+    @Test("does not get a failed append back after a start that has found the log clean")
+    func failedAppendAfterCleanStop() throws {
+        let first = try LogHarness()
+        try first.append(0..<5)
+        try first.log.close()
+        // The next process wrote a batch, and was killed after it had truncated the store again.
+        let other = try LogHarness(disk: first.disk.copy(seed: 1), seed: 2)
+        try other.append(5..<6)
+        let (disk, path) = (first.disk, LogHarness.store(0))
+        let (size, longer) = (try #require(disk.contents(path)).count, other.disk.contents(path))
+        let store = try disk.open(path, .readWrite)
+        try store.write(Array(try #require(longer)[size...]), at: UInt64(size))
+        try store.truncate(to: UInt64(size))
+        #expect(try LogHarness(disk: disk, seed: 3).numbers() == Array(0..<5))
+        for seed in 1...50 as ClosedRange<UInt64> {
+            let survivor = disk.copy(seed: seed)
+            survivor.crash()
+            #expect(try LogHarness(disk: survivor, seed: 4).numbers() == Array(0..<5))
         }
     }
 
