@@ -18,7 +18,7 @@ GROUP, DEAD_LETTERS = "share", "dlq.share"
 # More members than partitions, so that they share some.
 MEMBERS = PARTITIONS + 1
 LOCK_SECONDS, COMMIT_SECONDS, WORK_SECONDS = 4, 10.0, 0.1
-# An acknowledgement waits for two writes of the share state, and each of them for up to three syncs.
+# An acknowledgement waits for two writes of the share state, and each write for up to three syncs.
 # With the slow syncs of lasting.py, the other clients' timeout would cut many of them off.
 REQUEST_SECONDS = 5
 SETTINGS = {
