@@ -29,6 +29,14 @@ struct TailRenewalTests {
         return harness.disk
     }
 
+    /// A disk on which the log's directory outlasts a power cut.
+    private func diskWithDirectory(seed: Int) throws -> SimulatedFileSystem {
+        let disk = SimulatedFileSystem(seed: UInt64(seed))
+        try disk.createDirectory(LogHarness.directory)
+        try disk.syncDirectory("/")
+        return disk
+    }
+
     @Test("outlasts a power cut once a start has shown it", arguments: [20, 700])
     func outlasts(size: Int) throws {
         let disk = try failedDisk(size: size)
@@ -134,13 +142,14 @@ struct TailRenewalTests {
         #expect(syncs.last?.contains("checkpoint") == true)
     }
 
-    @Test("does not lose a checkpoint with the name of its file")
-    func checkpointName() throws {
-        let first = try LogHarness { $0.commitRule = .whenWritten }
+    @Test("does not lose a checkpoint with the name of its file", arguments: 1...20)
+    func checkpointName(seed: Int) throws {
+        let disk = try diskWithDirectory(seed: seed)
+        let first = try LogHarness(disk: disk) { $0.commitRule = .whenWritten }
         try first.append(0..<5)
         try first.log.close()
         // The file is replaced, as by a process that was killed before it synced the directory.
-        let (disk, path) = (first.disk, LogHarness.directory + "/checkpoint")
+        let path = LogHarness.directory + "/checkpoint"
         let copy = try disk.open(path + ".new", .create)
         try copy.write(try #require(disk.contents(path)), at: 0)
         try copy.sync()
@@ -149,16 +158,13 @@ struct TailRenewalTests {
         try second.append(5..<6)
         try second.log.deleteRecords(before: Offset(3))
         try second.log.sync()
-        for seed in 1...20 as ClosedRange<UInt64> {
-            let survivor = disk.copy(seed: seed)
-            survivor.crash()
-            #expect(try LogHarness(disk: survivor, seed: 3).log.logStartOffset == Offset(3))
-        }
+        disk.crash()
+        #expect(try LogHarness(disk: disk, seed: 3).log.logStartOffset == Offset(3))
     }
 
-    @Test("does not get a failed append back after a start that has found the log clean")
-    func failedAppendAfterCleanStop() throws {
-        let first = try LogHarness()
+    @Test("does not get a failed append back after a clean start", arguments: 1...50)
+    func failedAppendAfterCleanStop(seed: Int) throws {
+        let first = try LogHarness(disk: diskWithDirectory(seed: seed))
         try first.append(0..<5)
         try first.log.close()
         // The next process wrote a batch, and was killed after it had truncated the store again.
@@ -170,11 +176,8 @@ struct TailRenewalTests {
         try store.write(Array(try #require(longer)[size...]), at: UInt64(size))
         try store.truncate(to: UInt64(size))
         #expect(try LogHarness(disk: disk, seed: 3).numbers() == Array(0..<5))
-        for seed in 1...50 as ClosedRange<UInt64> {
-            let survivor = disk.copy(seed: seed)
-            survivor.crash()
-            #expect(try LogHarness(disk: survivor, seed: 4).numbers() == Array(0..<5))
-        }
+        disk.crash()
+        #expect(try LogHarness(disk: disk, seed: 4).numbers() == Array(0..<5))
     }
 
     /// Turns bytes of the first store into zeros when a start removes a file, which follows its scan.
