@@ -13,6 +13,15 @@ from server import Server, environment, eventually
 from test_admin import ANY, CHANGE, call
 
 
+def audit_of(server):
+    """The lines of the audit topic, which is created with its first line."""
+    try:
+        return [json.loads(record.value) for record in Confluent().read(server, "__cordwood_audit")]
+    except confluent_kafka.KafkaException as error:
+        assert "AUTHORIZATION" not in error.args[0].name(), error
+        return []
+
+
 def test_a_kafka_client_reads_who_was_refused(binary, make_server):
     server = make_server()
 
@@ -24,22 +33,19 @@ def test_a_kafka_client_reads_who_was_refused(binary, make_server):
 
     cordwood("topic", "create", "orders")
     cordwood("acl", "mode", "enforce")
-    cordwood("acl", "allow", "*", "read", "--topic", "__cordwood_audit")
+    # librdkafka looks for its group's coordinator even if it is assigned a partition.
+    cordwood("acl", "allow", "*", "read", "--topic", "__cordwood_audit", "--group", "reader")
     for _ in range(3):
         with pytest.raises(confluent_kafka.KafkaException):
             Confluent().write(server, "orders", [Record(None, b"secret")])
 
     def refusals():
-        try:
-            records = Confluent().read(server, "__cordwood_audit")
-        except confluent_kafka.KafkaException:
-            return None  # The topic is created with its first line.
-        lines = [json.loads(record.value) for record in records]
+        lines = audit_of(server)
         return lines if any(line["resource"] == "orders" for line in lines) else None
 
     lines = eventually(refusals, what="a refusal in the audit")
     acts = [line for line in lines if line["outcome"] == "allowed"]
-    assert [line["request"] for line in acts] == ["SetAccessMode", "AddAccessRules"]
+    assert [line["request"] for line in acts] == ["SetAccessMode", *2 * ["AddAccessRules"]]
     assert all(line["proof"] == "local" and line["rule"] == "administrator" for line in acts)
     refused = [line for line in lines if line["resource"] == "orders"]
     assert all(line["outcome"] == "refused" and line["principal"] == "ANONYMOUS"
@@ -81,11 +87,7 @@ def changes(server, request):
         count = server.log().count('"request":"SendEvent"')
 
         def read():
-            try:
-                records = Confluent().read(server, "__cordwood_audit")
-            except confluent_kafka.KafkaException:
-                return None  # The topic is created with its first line.
-            lines = [json.loads(record.value) for record in records]
+            lines = audit_of(server)
             return lines if sum(line["request"] == "SendEvent" for line in lines) == count else None
         return eventually(read, what="the event in the audit")
 
