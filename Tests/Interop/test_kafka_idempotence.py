@@ -274,6 +274,10 @@ def test_records_are_there_once_and_in_order_though_the_server_is_killed(make_se
     def produce_on():
         number = 0
         while not stop.is_set():
+            # The client's queue must not overflow, however long a restart takes.
+            if len(producer) >= 5000:
+                producer.poll(0.01)
+                continue
             producer.produce("crashes", b"%d" % number, partition=0, on_delivery=delivered)
             number += 1
             producer.poll(0)
