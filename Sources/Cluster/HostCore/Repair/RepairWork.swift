@@ -36,6 +36,8 @@ package enum RepairEvent: Sendable, Equatable {
     case repaired
     /// The replica will be rebuilt as soon as its Raft group has a majority without it.
     case rebuildNeeded(reason: String)
+    /// The replica contradicts another one, and stays stopped until an operator acts.
+    case conflicts(reason: String)
     case rebuildBegan
     case rebuilt
     /// The rebuild is postponed, because the replica has failed again after several recent rebuilds.

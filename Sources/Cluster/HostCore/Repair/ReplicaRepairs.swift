@@ -90,6 +90,7 @@ package final class ReplicaRepairs {
     func add(_ replica: Replica) {
         guard hasPeers else { return }
         states[replica.group] = replica.isReplacement ? RepairState(isRebuilding: true) : nil
+        guard !replica.hasConflict else { return }
         if replica.needsRebuild {
             guard replica.raft.configuration.voters != [replica.id] || replica.raft.isRebuilding
             else { return }
@@ -147,6 +148,7 @@ package final class ReplicaRepairs {
             guard hasPeers, states[replica.group]?.rebuildReason == nil else { return }
             states[replica.group] = RepairState(
                 rebuildReason: "\(path) \(reason)", conflictsWithLeader: true)
+            work.append(.event(replica.group, .conflicts(reason: "\(path) \(reason)")))
         case .failed(let error):
             guard hasPeers, replica.log.failure?.isPassing != true else { return }
             scheduleRebuild(replica.group, because: error.description)

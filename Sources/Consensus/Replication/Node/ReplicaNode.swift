@@ -240,7 +240,9 @@ public final class ReplicaNode {
         }
         if replica.log.needsBackgroundSync { schedule(replica) }
         commons.expectTurn(of: shard, at: now.milliseconds)
-        if journalFailure != nil {
+        if replica.log.hasConflictMark {
+            call(replica) { $0.stopForMarkedConflict(into: &$1) }
+        } else if journalFailure != nil {
             call(replica) { $0.hardStateFailed(into: &$1) }
         } else if replica.isAlone || replica.leadsFirst {
             call(replica) { $0.campaign(into: &$1) }

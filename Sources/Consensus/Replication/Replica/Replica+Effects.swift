@@ -82,14 +82,7 @@ extension Replica {
             repair(first, infos, carrying: message, into: &outputs)
         case .observed(let observation):
             outputs.append(.event(.observed(observation)))
-            guard case .halted(let reason) = observation else { return }
-            failureIsTold = true
-            let error: LogError =
-                reason == .membersWereUnreadable
-                ? .failed(FileError(.read, log.directory, code: 0, reason: .inputOutput))
-                : .unusable(
-                    path: log.directory, reason: "conflicts with another replica: \(reason)")
-            fail(error, into: &outputs)
+            if case .halted(let reason) = observation { stop(after: reason, into: &outputs) }
         }
     }
 
@@ -109,10 +102,9 @@ extension Replica {
             epoch = request.epoch
             var entries = self.entries(of: request, carrying: message)
             if let first = entries.first, first.baseOffset != log.nextOffset {
-                throw .unusable(
-                    path: log.directory,
-                    reason: "continues at offset \(log.nextOffset), but the leader's log at "
-                        + "\(first.baseOffset): the logs have diverged")
+                throw noteConflict(
+                    "continues at offset \(log.nextOffset), but the leader's log at "
+                        + "\(first.baseOffset): the logs have diverged", into: &outputs)
             }
             guard try mayTake(entries) else {
                 // The leader sends them again.
@@ -188,10 +180,9 @@ extension Replica {
             cache.removeAll()
             try requireReplaceable(after: snapshot.lastIndex)
             guard offset >= log.highWatermark else {
-                throw .unusable(
-                    path: log.directory,
-                    reason: "has committed up to offset \(log.highWatermark), but the leader's log "
-                        + "starts at \(offset): the logs have diverged")
+                throw noteConflict(
+                    "has committed up to offset \(log.highWatermark), but the leader's log "
+                        + "starts at \(offset): the logs have diverged", into: &outputs)
             }
             try log.reset(
                 after: snapshot.lastIndex, term: snapshot.lastTerm, offset: offset,

@@ -69,6 +69,8 @@ public final class Replica {
     var purgeGuard: PurgeGuard
     /// Whether the replica has stopped because its log ends below its leader's horizon.
     package internal(set) var hasMissedPurge = false
+    /// Whether the replica has stopped because its log contradicts another replica's.
+    package internal(set) var hasConflict = false
     var cache: EntryCache
     /// The size by which the log may exceed its retention for a live follower, in bytes.
     let lagBytesMax: UInt64

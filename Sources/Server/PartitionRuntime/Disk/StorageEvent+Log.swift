@@ -16,7 +16,7 @@ extension StorageEvent {
 
     private var level: Logger.Level {
         switch self {
-        case .replica(_, .lostEntries), .replica(_, .halted), .repair(_, .damageFound),
+        case .replica(_, .lostEntries), .repair(_, .conflicts), .repair(_, .damageFound),
             .repair(_, .rebuildNeeded), .asideNotRemoved, .lossNotMarked, .journalRewritten:
             .error
         case .archive(_, .failed): .error
@@ -180,7 +180,8 @@ extension StorageEvent {
                 "partition": "\(partition.name)", "file": "\(path)",
                 "err_code": "\(ErrorCode.dataLoss.text)",
             ]
-        case .repair(let partition, .rebuildNeeded(let reason)):
+        case .repair(let partition, .rebuildNeeded(let reason)),
+            .repair(let partition, .conflicts(let reason)):
             ["partition": "\(partition.name)", "reason": "\(reason)"]
         case .archive(let partition, .failed(let reason)),
             .download(let partition, .failed(let reason)):
@@ -210,8 +211,7 @@ extension Observation {
         case .woke: "replica became active"
         case .lostEntries:
             "a replica lacks records that it had acknowledged; it fetches them before it votes again"
-        case .halted: "stopped a replica that conflicts with another replica"
-        case .truncated, .probing, .sentSnapshot, .installedSnapshot: "replica"
+        case .truncated, .probing, .sentSnapshot, .installedSnapshot, .halted: "replica"
         }
     }
 }
@@ -223,6 +223,7 @@ extension RepairEvent {
         case .repaired: "damaged records were repaired"
         case .rebuildNeeded:
             "a replica is unusable; it is rebuilt if the other replicas have a majority without it"
+        case .conflicts: "stopped a replica that conflicts with another replica"
         case .rebuildBegan: "rebuilding a replica; its files are kept until the copy is complete"
         case .rebuilt: "a replica was rebuilt"
         case .keepsFailing:

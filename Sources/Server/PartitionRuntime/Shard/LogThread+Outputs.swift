@@ -90,8 +90,9 @@ extension LogThread {
     }
 
     private func observeFailure(of log: PartitionReplica) {
-        // The disk is sound after a missed purge, and the rebuild reports the reason.
-        guard let failure = log.takeFailure(), !log.replica.hasMissedPurge else { return }
+        guard let failure = log.takeFailure() else { return }
+        // The disk is sound after a missed purge or a conflict, and the repair reports the reason.
+        guard !log.replica.hasMissedPurge, !log.replica.hasConflict else { return }
         if failure.reason == .noSpace { disk.noteFull() }
         if failure.isPassing {
             disk.observe(.resourcesLacking(log.partition, failure))

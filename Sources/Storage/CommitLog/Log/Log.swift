@@ -134,6 +134,8 @@ public final class Log {
     var producers: ProducerTable
     /// Whether the file ``ProducerSnapshot/cutName`` may exist.
     var hasCutSnapshot: Bool
+    /// Whether the log is known to contradict another replica's; see ``markConflict()``.
+    package internal(set) var hasConflictMark: Bool
     /// `nil` unless the producers count against the limit of a server.
     var producerShare: ProducerShare?
     /// The transactions, as of the last frame.
@@ -202,6 +204,7 @@ public final class Log {
         localStart = max(result.logStartOffset, termHistory.committedStart)
         lastCheckpoint = result.checkpoint
         hasCutSnapshot = recovery.survey.hasCutSnapshot
+        hasConflictMark = recovery.survey.hasConflictMark
         highWatermark = result.durableOffset
 
         let staleCount = result.countBelowHoles(in: segments, logStart: localStart, settings)

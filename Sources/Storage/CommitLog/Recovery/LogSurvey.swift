@@ -29,6 +29,7 @@ struct LogSurvey {
     var checkpoint = Checkpoint.Content.none
     let hasCleaningState: Bool
     let hasCutSnapshot: Bool
+    let hasConflictMark: Bool
 
     private static let temporaryNames = [
         SegmentName.rewritten, SegmentName.newCheckpoint, SegmentName.cleaning,
@@ -46,6 +47,7 @@ struct LogSurvey {
         let names = try onDisk { () throws(FileError) in try fileSystem.list(directory) }
         hasCleaningState = names.contains(CleaningState.name)
         hasCutSnapshot = names.contains(ProducerSnapshot.cutName)
+        hasConflictMark = names.contains(SegmentName.conflict)
         var bases: [Offset] = []
         for name in names {
             if let base = SegmentName.base(of: name, suffix: SegmentName.storeSuffix) {

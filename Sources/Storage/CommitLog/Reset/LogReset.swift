@@ -120,7 +120,7 @@ enum LogReset {
             SegmentName.checkpoint, ProducerSnapshot.name, ProducerSnapshot.cutName,
             ProducerSnapshot.name + ProducerSnapshot.newSuffix,
             TermHistoryRecovery.name, TermHistoryRecovery.newName, SegmentName.rewritten,
-            SegmentName.newCheckpoint, CleaningState.name,
+            SegmentName.newCheckpoint, CleaningState.name, SegmentName.conflict,
         ]
         return names.contains(name)
             || suffixes.contains { SegmentName.base(of: name, suffix: $0) != nil }

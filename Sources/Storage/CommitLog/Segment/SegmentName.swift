@@ -8,6 +8,8 @@ enum SegmentName {
     static let indexSuffix = ".index"
     static let timeIndexSuffix = ".timeindex"
     static let checkpoint = "checkpoint"
+    /// An empty file that says that the log contradicts another replica's.
+    static let conflict = "conflict"
     /// The temporary name of a new checkpoint file.
     static let newCheckpoint = "checkpoint.new"
     /// The temporary name of a store that replaces another one.

@@ -36,7 +36,8 @@ struct LostPinnedEntriesTests {
         node.perform(.message(message), of: replica.group)
         _ = host.endTurn()
         let reason = try #require(host.repairs.failures.first).reason
-        #expect(reason.contains("committedConflict"))
+        #expect(reason.contains("the leader lacks an entry that is committed here"))
+        #expect(replica.log.hasConflictMark == (pinnedCount == 0))
         #expect(reason.contains(ServerReport.Failure.isKept) == (pinnedCount == 0))
     }
 }

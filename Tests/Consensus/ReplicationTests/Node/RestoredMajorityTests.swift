@@ -76,6 +76,24 @@ struct RestoredMajorityTests {
         try expectStop(of: third, in: harness)
     }
 
+    @Test("stays stopped after a restart, although the leader's log has caught up in its term")
+    func restart() throws {
+        let (harness, third, _) = try restoreTwo(changesLeader: true)
+        let leader = try #require(harness.elect())
+        try expectStop(of: third, in: harness)
+        harness.crash(third)
+        for value in Self.values.dropFirst() { harness.append(value.uppercased(), at: leader) }
+        harness.settle()
+        try harness.start(third)
+        harness.append("other", at: leader)
+        harness.run(ticks: 60)
+        #expect(harness.replica(third)?.hasConflict == true)
+        #expect(harness.replica(third)?.log.recovery.strayNames == [])
+        #expect(try harness.values(third) == Self.values)
+        let followers = try #require(harness.replica(leader)).raft.followers
+        #expect(followers.first { $0.id == harness.ids[third] }?.isInSync == false)
+    }
+
     @Test("stops if it returns with its later files after it has followed the restored leader")
     func laterFilesReturn() throws {
         let (harness, third, copy) = try restoreTwo(changesLeader: true)
