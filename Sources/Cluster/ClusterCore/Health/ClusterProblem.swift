@@ -111,6 +111,11 @@ public struct ClusterHealth: Sendable, Equatable {
 }
 
 extension ClusterProblem {
+    /// The end of each remedy that would discard the wrong side after a partial restore.
+    package static let restoreHint =
+        "If some servers were restored from backups, first read "
+        + "docs/operating/backups.md#if-only-some-servers-were-restored."
+
     /// A problem of a kind that ``Kind`` lacks.
     init(
         _ name: String, like kind: Kind, isWarning: Bool = false, _ message: String, remedy: String,

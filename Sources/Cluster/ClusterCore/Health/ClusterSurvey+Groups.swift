@@ -209,7 +209,8 @@ extension ClusterSurvey {
             health.allowsRestart = false
             var problem = ClusterProblem(
                 .behind,
-                "\(name(server)) is catching up with \(names): \(missing) batches behind",
+                "\(name(server)) is catching up with \(names): "
+                    + "\(missing) \(missing == 1 ? "batch" : "batches") behind",
                 remedy: remedyOfLastingFault
                     ?? "Wait, and do not restart any other server: cordwood cluster status --wait",
                 servers: [server])

@@ -121,7 +121,7 @@ extension ClusterSurvey {
                 "\(name(server)) was rejected: it was started with an old copy of its data directory",
                 remedy:
                     "Start it with the latest data directory. If that is lost, start it with an "
-                    + "empty one: it rejoins as a new server.",
+                    + "empty one: it rejoins as a new server. " + ClusterProblem.restoreHint,
                 servers: [server])
         }
         if known?.mode == .maintenance {

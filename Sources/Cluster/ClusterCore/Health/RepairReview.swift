@@ -2,10 +2,6 @@
 
 /// Judges the replicas of a server that have failed or are damaged.
 struct RepairReview {
-    private static let restoreHint =
-        "If the other servers were restored from backups, first read "
-        + "docs/operating/backups.md#if-only-some-servers-were-restored."
-
     private let survey: ClusterSurvey
 
     init(of survey: ClusterSurvey) { self.survey = survey }
@@ -21,11 +17,11 @@ struct RepairReview {
         let remedy =
             if kept?.topic == ServerReport.controller {
                 "Stop the server, move its data directory away, and start it with an empty one: "
-                    + "it rejoins as a new server. " + Self.restoreHint
+                    + "it rejoins as a new server. " + ClusterProblem.restoreHint
             } else if kept != nil {
                 "Stop the server, move the replica's directory out of the data directory, and "
                     + "start the server: the replica is then rebuilt. `cordwood debug "
-                    + "dump-segment` lists the batches in its files. " + Self.restoreHint
+                    + "dump-segment` lists the batches in its files. " + ClusterProblem.restoreHint
             } else if lasting != nil {
                 "Replace the disk, and start the server with an empty data directory."
             } else if single != nil {

@@ -140,7 +140,8 @@ final class PeerGate: PeerNetworkDelegate {
         Fault(
             .dataDirectoryUnusable, reason,
             hint: "Start this server with an empty data directory: it rejoins as a new server. "
-                + "Keep the old directory until you are sure that no data is missing.")
+                + "Keep the old directory until you are sure that no data is missing. "
+                + ClusterProblem.restoreHint)
     }
 
     /// Whether a server has stopped because its cluster refuses it.
