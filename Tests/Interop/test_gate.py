@@ -44,7 +44,7 @@ def test_the_gate_runs_the_crash_test_of_each_feature():
 
 
 def test_the_gate_runs_the_tests_of_each_path_that_deletes():
-    rows = "\n".join(table("docs/durability.md", "Paths that delete"))
+    rows = "\n".join(table("docs/internals/deletions.md", "Paths that delete"))
     # A test belongs to the last file that the table has named.
     for name in re.findall(r"`(test_[\w.]+)`", rows):
         if name.endswith(".py"):
