@@ -41,7 +41,9 @@ def restore_two(site):
     for number in range(5):
         site.succeed("topic", "create", f"later-{number}")
     site.wait_until_solved()
-    kill_all(servers)
+    kill_all(servers[:2])
+    # A clean stop saves which entries are committed.
+    assert servers[2].stop(SECONDS) == 0
     for server in servers[:2]:
         shutil.rmtree(server.data)
         (server.directory / "backup").rename(server.data)
