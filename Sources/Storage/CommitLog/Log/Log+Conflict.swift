@@ -3,7 +3,9 @@
 internal import Disk
 
 extension Log {
-    /// Records durably that the log contradicts another replica's. Only an operator removes the mark.
+    /// Records durably that the log contradicts another replica's.
+    ///
+    /// Only an operator removes the mark.
     package func markConflict() throws(LogError) {
         guard !hasConflictMark else { return }
         try onDisk { () throws(FileError) in
