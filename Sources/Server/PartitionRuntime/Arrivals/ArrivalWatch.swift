@@ -29,6 +29,8 @@ struct ArrivalWatch {
     /// Notes the records that are new since the last look.
     mutating func look(at replica: Replica, of partition: Partition) {
         let log = replica.log
+        // Also after entries without records, or a late one would make the next records late.
+        defer { index = log.lastIndex }
         guard log.nextOffset != end || log.truncationCount != truncationCount else { return }
         // A follower gets entries that are committed already if it was cut off, or is new.
         var isLate = replica.raft.role != .leader && replica.raft.lateIndex > index
@@ -38,7 +40,7 @@ struct ArrivalWatch {
             kept = min(partition.highWatermark, log.nextOffset)
             isLate = true
         }
-        (end, index, truncationCount) = (log.nextOffset, log.lastIndex, log.truncationCount)
+        (end, truncationCount) = (log.nextOffset, log.truncationCount)
         let now = partition.disk.clock.monotonic()
         partition.arrivals.withLock { arrivals in
             arrivals.cut(to: kept)

@@ -5,7 +5,9 @@ import ClusterCore
 import Faults
 import GroupCore
 import HostCore
+import RaftCore
 import Records
+import Replication
 import SimulatedDisk
 import TestSupport
 import Testing
@@ -194,6 +196,15 @@ struct LagInTimeTests {
             let leader = try await cluster.leader(of: "logs")
             let third: UInt32 = leader == 3 ? 2 : 3
             try await cluster.crash(third)
+            // Records that arrive together with committed entries count as old ones.
+            let group = try cluster.broker(leader).partition("logs", 0).group
+            try await eventually("the follower has the leader's no-op") {
+                var ends: Set<UInt64?> = []
+                for broker in cluster.running {
+                    ends.insert(try await broker.inspect(group) { $0.raft.lastIndex.rawValue })
+                }
+                return ends.count == 1
+            }
             let before = BrokerClock.system.monotonic()
             try await cluster.append(0..<3, to: "logs")
             try await cluster.crash(leader)
