@@ -230,10 +230,7 @@ package final class ReplicaArchiver {
             return lostOffsetsToUpload(of: replica).map { _ in .immediate }
         }
         guard !needsRepair(replica) else { return .immediate }
-        return replica.log.uploadNeed
-            ?? restorePointUploads.round(awaiting: replica).map { _ in
-                .waiting(since: node.now.wall)
-            }
+        return replica.log.uploadNeed ?? restorePointUploads.uploadNeed(of: replica)
     }
 
     /// Returns the upload steps to run now.

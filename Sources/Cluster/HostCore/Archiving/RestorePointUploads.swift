@@ -24,6 +24,8 @@ final class RestorePointUploads {
         let term: Term
         /// The id of the Raft read that confirms the leadership.
         let read: ReadID
+        /// The time since which the log has waited for an upload, also in earlier attempts.
+        var waitingSince: Timestamp
         /// The offset up to which to upload: the high watermark when the leadership was confirmed.
         var target: Offset?
         /// Whether the restore point needs no further upload of this log.
@@ -70,7 +72,10 @@ final class RestorePointUploads {
         guard replica.uploadsForRestorePoints || row.state != nil else { return row }
         guard let request = requests[group], request.round == round, request.term == term else {
             lastRead += 1
-            requests[group] = RequestedUpload(round: round, term: term, read: ReadID(lastRead))
+            let since = requests[group].flatMap { $0.isUploaded ? nil : $0.waitingSince }
+            requests[group] = RequestedUpload(
+                round: round, term: term, read: ReadID(lastRead),
+                waitingSince: since ?? node.now.wall)
             node.perform(.read(ReadID(lastRead)), of: group)
             return nil
         }
@@ -95,9 +100,18 @@ final class RestorePointUploads {
         return request.round
     }
 
+    /// How urgent the upload for a restore point is; `nil` if no attempt waits for one.
+    ///
+    /// If an attempt ends before all logs are uploaded, the next one thus begins with the rest.
+    func uploadNeed(of replica: Replica) -> UploadNeed? {
+        guard round(awaiting: replica) != nil else { return nil }
+        return requests[replica.group].map { .waiting(since: $0.waitingSince) }
+    }
+
     /// Records that all committed entries were uploaded, and that the new archive state was
     /// appended to the log.
     func recordUpload(of group: RaftGroupID, for round: UInt64) {
+        requests[group]?.waitingSince = node.now.wall
         if requests[group]?.round == round { requests[group]?.isUploaded = true }
     }
 
