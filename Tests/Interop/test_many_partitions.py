@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Partitions count in the memory limit, and a topic can have 10,000."""
 
+import datetime
 import json
 import os
 import re
+import time
 
 import grpc
 import pytest
@@ -182,13 +184,22 @@ def test_a_large_topic_is_mirrored(make_side):
                SECONDS, "a record of each partition at the mirror")
 
 
-def test_a_large_topic_is_tiered_and_restored(make_site):
-    old = make_site(settings=ROOMY)
+def test_a_large_topic_is_tiered_and_restored(make_site, bucket):
+    # The proxy shares this process, and would slow down the requests for each partition.
+    settings = {**ROOMY, **bucket.direct_settings, "remote.point.interval": "15s"}
+    seconds = max(SECONDS, LARGE // 8)
+    old = make_site(settings=settings)
     old.run("topic", "create", "large", "--partitions", LARGE,
             "--set", "remote.storage.enable=true")
     write_everywhere(Producer({"bootstrap.servers": old.kafka}), "large")
-    eventually(lambda: len({key.rpartition("/")[0] for key in old.keys()}) > LARGE, SECONDS,
-               "an object of each partition")
-    old.save()
+    written = datetime.datetime.now(datetime.UTC)
+
+    def is_saved():
+        time.sleep(2)
+        point = old.remote()["newest_point"]
+        return datetime.datetime.fromisoformat(point["oldest_time"]) > written
+    eventually(is_saved, seconds, "a restore point with all partitions")
     old.vanish()
-    assert has_all(make_site(settings=ROOMY).restore(old).read("large"))
+    new = make_site(settings=settings)
+    new.first.command("cluster", "restore", old.id, "--yes", within=seconds)
+    assert has_all(new.first.command("consume", "large", within=seconds).split())
