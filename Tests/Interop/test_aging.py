@@ -140,7 +140,10 @@ def test_memory_stays_level_while_a_server_ages(binary, directory, plan):
         quarters.append(age(server, plan, busy, rolled))
         eventually(lambda: start_of(server, "rolled") > 0, what="that retention removes segments")
         server.kill()
-        server.start()
+        killed = time.monotonic()
+        # The recovery opens every segment and scans up to 1 GiB, with a small page cache.
+        server.start(within=900)
+        print(f"start after a kill: {time.monotonic() - killed:.0f} s")
         read_old_records(server, plan.segments, busy, rolled)
 
         segments = sum(1 for _ in server.data.glob("partitions/*/*.store"))
