@@ -98,6 +98,12 @@ def test_a_named_stage_runs_with_its_prerequisites_only(ci, command, expected):
     assert (status, stages(lines)) == (0, expected)
 
 
+@pytest.mark.parametrize("stage, builds", [("aging", []), ("all-tests", ["build"])])
+def test_the_soak_builds_no_server_if_it_is_given_one(ci, stage, builds):
+    status, lines, _ = ci(f"soak {stage}", CORDWOOD_BIN="/usr/bin/cordwood")
+    assert (status, stages(lines)) == (0, ["tools", *builds, stage])
+
+
 def test_the_quick_gate_simulates_only_histories(ci):
     status, _, calls = ci("run quick")
     assert status == 0
@@ -200,15 +206,16 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
 
     (tmp_path / ".gitignore").write_text("calls\n.build\n")
     first = commit("first")
+    total = len(ci("soak --status")[1]) - 1
     ci("soak model repairs file-pairs fuzz", FILE_PAIRS_SLICE="1/2", FUZZ_MINUTES="1")
     (tmp_path / "docs").mkdir()
     for document in ("Benchmarks/README.md", "docs/picture.png"):
         (tmp_path / document).touch()
     commit("the passes, and documents")
-    assert status() == (1, ["repairs", "model"], f"2 of 33 stages have passed on {first}")
+    assert status() == (1, ["repairs", "model"], f"2 of {total} stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
     (tmp_path / "change").touch()
-    assert status() == (1, ["repairs"], f"0 of 33 stages have passed on {first}+")
+    assert status() == (1, ["repairs"], f"0 of {total} stages have passed on {first}+")
     write_passes(ci, tmp_path, commit("second"))
     assert status()[0] == 0
 
