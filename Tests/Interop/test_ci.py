@@ -206,16 +206,15 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
 
     (tmp_path / ".gitignore").write_text("calls\n.build\n")
     first = commit("first")
-    total = len(ci("soak --status")[1]) - 1
     ci("soak model repairs file-pairs fuzz", FILE_PAIRS_SLICE="1/2", FUZZ_MINUTES="1")
     (tmp_path / "docs").mkdir()
     for document in ("Benchmarks/README.md", "docs/picture.png"):
         (tmp_path / document).touch()
     commit("the passes, and documents")
-    assert status() == (1, ["repairs", "model"], f"2 of {total} stages have passed on {first}")
+    assert status() == (1, ["repairs", "model"], f"2 of 36 stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
     (tmp_path / "change").touch()
-    assert status() == (1, ["repairs"], f"0 of {total} stages have passed on {first}+")
+    assert status() == (1, ["repairs"], f"0 of 36 stages have passed on {first}+")
     write_passes(ci, tmp_path, commit("second"))
     assert status()[0] == 0
 
