@@ -78,11 +78,13 @@ extension LogHistory {
                 guard disk.isStopped || disk.faults != FaultPlan() else {
                     throw Violation("the log cannot be opened on a sound disk: \(error)")
                 }
-                guard disk.isStopped else { continue }
-                let isPowerCut = chance(50)
-                if isPowerCut { disk.crash() } else { disk.crashKeepingCache() }
-                harmProducers()
-                if isPowerCut { end = .powerCut }
+                if disk.isStopped { restartMachine(after: &end) }
+                continue
+            }
+            // An open succeeds without its last, optional writes, such as those of an index.
+            guard !disk.isStopped else {
+                note("the machine stops at the end of an open")
+                restartMachine(after: &end)
                 continue
             }
             disk.crashAfter(calls: nil)
@@ -91,6 +93,14 @@ extension LogHistory {
             return
         }
         throw Violation("the log was not opened in four attempts")
+    }
+
+    /// Crashes a machine that has stopped during an open; a power cut replaces the earlier end.
+    private mutating func restartMachine(after end: inout End) {
+        let isPowerCut = chance(50)
+        if isPowerCut { disk.crash() } else { disk.crashKeepingCache() }
+        harmProducers()
+        if isPowerCut { end = .powerCut }
     }
 
     /// Compares the recovered log with the state that must have survived.
