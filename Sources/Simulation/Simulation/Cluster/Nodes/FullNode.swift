@@ -191,6 +191,10 @@ struct FullNode: SimulatedNode {
             settings, directory: Self.directory, logGroup: 7, on: disk,
             record: journal.record(of: Self.group, incarnation: id.incarnation), now: time.wall,
             seed: seed)
+        // An open succeeds without its last, optional writes, such as those of an index.
+        guard !disk.isStopped else {
+            throw .unusable(path: Self.store, reason: "is on a machine that has stopped")
+        }
         return (journal, replica)
     }
 
