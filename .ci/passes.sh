@@ -15,6 +15,13 @@ present_commit() {
     echo "$commit"
 }
 
+# is_present_build PROGRAM: whether a server was built from the sources as they are now.
+is_present_build() {
+    local commit
+    commit=$("$1" version | grep -Po '\(commit \K[0-9a-f]+(?=,)') &&
+        git diff --quiet "$commit" -- Package.swift Sources 2>/dev/null
+}
+
 # replace_pass STAGE [LINE]: the lock allows several soaks at a time.
 replace_pass() {
     local lines

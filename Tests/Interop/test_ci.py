@@ -193,30 +193,48 @@ def test_the_soak_goes_on_with_the_stages_that_passed_longest_ago(ci, tmp_path):
     assert ci("soak --for soon")[0] == 64
 
 
+def commit(checkout, message):
+    (checkout / ".gitignore").write_text("calls\n.build\n")
+    git = ["git", "-C", checkout, "-c", "user.name=test", "-c", "user.email=test@localhost"]
+    for arguments in (["init"], ["add", "."], ["commit", "-m", message]):
+        subprocess.run(git + arguments, check=True, capture_output=True)
+    return subprocess.check_output(git + ["rev-parse", "--short=10", "HEAD"], text=True).strip()
+
+
 def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tmp_path):
     def status():
         code, lines, _ = ci("soak --status")
         return code, [line.split()[0] for line in lines[:-1] if "has not" not in line], lines[-1]
 
-    def commit(message):
-        git = ["git", "-C", tmp_path, "-c", "user.name=test", "-c", "user.email=test@localhost"]
-        for arguments in (["init"], ["add", "."], ["commit", "-m", message]):
-            subprocess.run(git + arguments, check=True, capture_output=True)
-        return subprocess.check_output(git + ["rev-parse", "--short=10", "HEAD"], text=True).strip()
-
-    (tmp_path / ".gitignore").write_text("calls\n.build\n")
-    first = commit("first")
+    first = commit(tmp_path, "first")
     ci("soak model repairs file-pairs fuzz", FILE_PAIRS_SLICE="1/2", FUZZ_MINUTES="1")
     (tmp_path / "docs").mkdir()
     for document in ("Benchmarks/README.md", "docs/picture.png"):
         (tmp_path / document).touch()
-    commit("the passes, and documents")
+    commit(tmp_path, "the passes, and documents")
     assert status() == (1, ["repairs", "model"], f"2 of 36 stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
     (tmp_path / "change").touch()
     assert status() == (1, ["repairs"], f"0 of 36 stages have passed on {first}+")
-    write_passes(ci, tmp_path, commit("second"))
+    write_passes(ci, tmp_path, commit(tmp_path, "second"))
     assert status()[0] == 0
+
+
+def test_a_pass_counts_only_with_a_server_of_the_present_sources(ci, tmp_path):
+    def counts(built):
+        program.write_text(f"#!/bin/sh\necho 'cordwood 0.5.0 (commit {built}, feature level 15)'")
+        ci("soak aging", CORDWOOD_BIN=str(program))
+        return ci("soak --status")[1][-1].startswith("1 of ")
+
+    program = tmp_path / ".build/tests/debug/cordwood"
+    first = commit(tmp_path, "first")
+    (tmp_path / "change").touch()
+    commit(tmp_path, "no change of the server")
+    assert counts(first)
+    assert not counts(f"{first}-dirty") and not counts("unknown")
+    (tmp_path / "Package.swift").touch()
+    commit(tmp_path, "a change of the server")
+    assert not counts(first)
 
 
 def test_the_stage_of_mirrors_passes_only_with_kafka(ci, tmp_path):
