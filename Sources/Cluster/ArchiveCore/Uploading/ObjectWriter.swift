@@ -79,9 +79,12 @@ struct ObjectWriter: Sendable {
     /// Uploads a placeholder object for a range of lost log entries, and returns its manifest row.
     ///
     /// The object covers the entries' indexes and offsets, but holds no records.
-    mutating func putEmpty(_ entries: Range<LogPosition>, after term: Term, in bucket: any Bucket)
-        throws(BucketError) -> Manifest.Row
-    {
+    ///
+    /// - Parameter time: The time from which retention measures the object's age.
+    mutating func putEmpty(
+        _ entries: Range<LogPosition>, after term: Term, agingFrom time: Timestamp,
+        in bucket: any Bucket
+    ) throws(BucketError) -> Manifest.Row {
         guard let slice = EmptySlice(over: entries, term: term) else {
             throw BucketError(
                 .damagedObject, "the manifest of \(log.text) has impossible positions")
@@ -93,7 +96,7 @@ struct ObjectWriter: Sendable {
             in: bucket)
         return Manifest.Row(
             object: object, size: UInt64(frames.count), first: entries.lowerBound,
-            end: entries.upperBound, lastTerm: term, maxTimestamp: .none, newestTime: .none)
+            end: entries.upperBound, lastTerm: term, maxTimestamp: .none, newestTime: time)
     }
 
     /// Uploads an object under a new key, and returns the reference to it.

@@ -177,7 +177,9 @@ package struct Upload: Sendable {
         let unpaged = manifest.rows.partitionPoint(where: \.isPage)
         if let gap = gaps.popFirst() {
             let term = manifest.rows.lastTerm(before: gap.lowerBound)
-            manifest.rows.insertReplacingOverlaps(try writer.putEmpty(gap, after: term, in: bucket))
+            let time = newestTime(of: gap, in: manifest)
+            manifest.rows.insertReplacingOverlaps(
+                try writer.putEmpty(gap, after: term, agingFrom: time, in: bucket))
         } else if manifest.rows.count - unpaged > rowsPerPage {
             let indices = unpaged..<(unpaged + rowsPerPage)
             let rows = Array(manifest.rows[indices])
@@ -186,6 +188,16 @@ package struct Upload: Sendable {
         } else {
             progress = .done(try putManifest(manifest, in: bucket))
         }
+    }
+
+    /// The time from which retention measures the age of the placeholder for lost entries.
+    ///
+    /// The placeholder must not expire before the lost records would have. Otherwise the log start
+    /// offset passes a consumer, whose reset may skip records that still exist. If the manifest no
+    /// longer lists the lost object, the time of the next object counts, or that of the whole archive.
+    private func newestTime(of gap: Range<LogPosition>, in manifest: Manifest) -> Timestamp {
+        manifest.rows.first { $0.end > gap.lowerBound }?.newestTime
+            ?? plan.base?.prefixes.last?.newestTime ?? .none
     }
 
     /// Uploads the new manifest, and returns the archive state that refers to it.

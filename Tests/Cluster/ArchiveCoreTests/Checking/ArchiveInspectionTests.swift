@@ -284,6 +284,23 @@ struct ArchiveInspectionTests {
     }
 
     @Test(
+        "the offsets of lost objects expire no earlier than their records would have",
+        arguments: [(1, false), (1, true), (Int.max, true)])
+    func skippedOffsetsAge(lostCount: Int, losesManifest: Bool) throws {
+        let harness = try ArchiveHarness.evicted()
+        for row in try harness.segments().prefix(lostCount) { harness.bucket[key(row)] = nil }
+        if losesManifest { remove(".manifest", ".page", from: harness) }
+        let found = try inventory(of: harness)
+        try harness.commit(
+            try #require(try harness.run(.keeping(found.state), for: .skipLostRecords(found))))
+        // A record's timestamp equals its offset.
+        harness.log.settings.retentionAge = ArchiveHarness.now.rawValue
+        #expect(harness.log.expiredEnd(now: ArchiveHarness.now) == .zero)
+        harness.log.settings.retentionAge = ArchiveHarness.now.rawValue - 60
+        #expect(harness.log.expiredEnd(now: ArchiveHarness.now) >= found.state.end.offset)
+    }
+
+    @Test(
         "a local segment cannot be evicted if an object needed to read it from the bucket is lost",
         arguments: [".segment", ".page", ".manifest"])
     func confirmation(suffix: String) throws {
