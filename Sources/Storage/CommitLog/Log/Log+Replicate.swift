@@ -141,10 +141,8 @@ extension Log {
             tail.count == 0 || tail.endOffset(at: lastIndex) == nextOffset,
             "the tail ends at another offset than the log")
         precondition(vouchedIndex <= nextIndex, "a checkpoint vouches for what is not there")
-        var expected: LogIndex?
-        for header in closed.map(\.header) + [active.header] {
-            precondition(expected.map { $0 < header.baseIndex } ?? true, "segments ascend")
-            expected = header.baseIndex
+        for number in closed.indices {
+            precondition(closed[number].header.baseIndex < nextBaseIndex(number), "segments ascend")
         }
         precondition(active.header.baseIndex <= nextIndex, "the active segment begins behind")
     }
