@@ -28,7 +28,7 @@ extension StorageEvent {
         case .repair, .walReplayed: .notice
         case .walFailed, .walNotRemoved, .gaveWay: .warning
         case .replica, .arrivalsNotRead, .arrivalsNotSaved, .compacted: .debug
-        case .indexRebuilt: .info
+        case .opening, .indexRebuilt: .info
         case .diskHasRoom, .tornTailCut, .reopened, .clockIsWrong(nil): .notice
         case .diskNotMeasured, .diskLow, .reserveNotHeld, .reserveNotReleased, .strayFile,
             .checkpointLost, .cleaningStateLost, .datedInFuture, .clockIsWrong, .housekeepingFailed,
@@ -62,6 +62,7 @@ extension StorageEvent {
             "write-ahead log I/O failed; partitions are synced individually if necessary"
         case .walNotRemoved:
             "cannot remove the write-ahead log; it will be replayed at the next startup"
+        case .opening: "opening partitions"
         case .tornTailCut:
             "truncated a torn tail that was never acknowledged under durability fsync"
         case .strayFile: "unexpected file"
@@ -134,6 +135,7 @@ extension StorageEvent {
         case .checkpointLost(let partition), .cleaningStateLost(let partition),
             .reopened(let partition), .gaveWay(let partition):
             ["partition": "\(partition.name)"]
+        case .opening(let opened, let total): ["opened": "\(opened)", "total": "\(total)"]
         case .tornTailCut(let partition, let bytes):
             ["partition": "\(partition.name)", "bytes": "\(bytes)"]
         case .strayFile(let partition, let name):

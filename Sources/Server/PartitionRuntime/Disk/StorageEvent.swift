@@ -44,6 +44,8 @@ enum StorageEvent: Sendable {
 
     // MARK: Opening and closing logs
 
+    /// Opening the logs of many partitions takes long, as after a crash.
+    case opening(opened: Int, total: Int)
     case tornTailCut(Partition, bytes: UInt64)
     case strayFile(Partition, name: String)
     case checkpointLost(Partition)

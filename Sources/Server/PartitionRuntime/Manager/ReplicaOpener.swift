@@ -5,6 +5,7 @@ internal import Disk
 internal import Faults
 internal import HostCore
 internal import Replication
+internal import Synchronization
 internal import Threading
 
 /// Opens replicas on the calling thread and the opener threads, and hands them to their shards.
@@ -73,7 +74,13 @@ struct ReplicaOpener: Sendable {
         } catch {
             return openings.map { _ in .failure(Fault(error)) }
         }
-        return disk.openers.map(openings.count) { openLog(openings[$0]) }
+        let progress = Mutex(OpeningProgress(of: openings.count, at: disk.clock.monotonic()))
+        return disk.openers.map(openings.count) { number in
+            let result = openLog(openings[number])
+            let now = disk.clock.monotonic()
+            if let report = progress.withLock({ $0.countLog(at: now) }) { disk.observe(report) }
+            return result
+        }
     }
 
     private func openLog(_ opening: Opening) -> Result<LogThread.Handover, Fault> {
