@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`debug verify` and `debug repair` distinguish a replica in a cluster from the only copy."""
 
+import json
 import subprocess
 
 from cluster import Cluster
@@ -71,5 +72,21 @@ def test_a_replica_is_advised_to_restart_and_a_repair_warns(binary, tmp_path):
 
         server.start()
         eventually(lambda: b"marker" in store.read_bytes(), what="the repair from other replicas")
+    finally:
+        cluster.kill()
+
+
+def test_a_moved_replica_is_named_by_its_topic(binary, tmp_path):
+    cluster = Cluster(binary, tmp_path, 2)
+    try:
+        cluster.start().servers[1].command("topic", "create", "orders", "--replicas", "1")
+        eventually(lambda: "orders" in cluster.metadata().topics, what="the topic")
+        target = 3 - cluster.leader("orders")
+        server = cluster.servers[target]
+        server.command("cluster", "move", "orders", "0", "--to", target, "--wait")
+        server.kill()
+        rows = json.loads(debug(binary, "verify", server.data, "-o", "json").stdout)
+        [folder] = [row["log"] for row in rows if row["name"] == "orders-0"]
+        assert folder.endswith("-0-2")
     finally:
         cluster.kill()
