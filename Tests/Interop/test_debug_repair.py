@@ -77,11 +77,11 @@ def test_a_replica_is_advised_to_restart_and_a_repair_warns(binary, tmp_path):
 
 
 def test_a_moved_replica_is_named_by_its_topic(binary, tmp_path):
-    cluster = Cluster(binary, tmp_path, 2)
+    cluster = Cluster(binary, tmp_path)
     try:
         cluster.start().servers[1].command("topic", "create", "orders", "--replicas", "1")
         eventually(lambda: "orders" in cluster.metadata().topics, what="the topic")
-        target = 3 - cluster.leader("orders")
+        target = cluster.leader("orders") % 3 + 1
         server = cluster.servers[target]
         server.command("cluster", "move", "orders", "0", "--to", target, "--wait")
         server.kill()
