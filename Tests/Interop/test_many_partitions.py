@@ -202,4 +202,6 @@ def test_a_large_topic_is_tiered_and_restored(make_site, bucket):
     old.vanish()
     new = make_site(settings=settings)
     new.first.command("cluster", "restore", old.id, "--yes", within=seconds)
+    new.first.command("cluster", "status", "--wait", "--stall-timeout", f"{seconds}s",
+                      within=seconds)
     assert has_all(new.first.command("consume", "large", within=seconds).split())
