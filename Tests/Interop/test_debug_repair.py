@@ -84,7 +84,7 @@ def test_a_moved_replica_is_named_by_its_topic(binary, tmp_path):
         target = cluster.leader("orders") % 3 + 1
         server = cluster.servers[target]
         server.command("cluster", "move", "orders", "0", "--to", target, "--wait")
-        server.kill()
+        assert server.stop() == 0
         rows = json.loads(debug(binary, "verify", server.data, "-o", "json").stdout)
         [folder] = [row["log"] for row in rows if row["name"] == "orders-0"]
         assert folder.endswith("-0-2")
