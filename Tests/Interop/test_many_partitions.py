@@ -202,6 +202,8 @@ def test_a_large_topic_is_tiered_and_restored(make_site, bucket):
     old.vanish()
     new = make_site(settings=settings)
     new.first.command("cluster", "restore", old.id, "--yes", within=seconds)
+    # The server may still be opening the partitions, but it must not deny the topic.
+    assert "does not exist" not in new.attempt("topic", "describe", "large").stderr
     new.first.command("cluster", "status", "--wait", "--stall-timeout", f"{seconds}s",
                       within=seconds)
     assert has_all(new.first.command("consume", "large", within=seconds).split())

@@ -33,6 +33,8 @@ public final class Gate: Sendable {
 }
 
 /// A disk in memory that can hold up its syncs, and the status checks of one path.
+///
+/// A path that ends with a slash stands for everything in that directory.
 public final class GatedDisk: ForwardingFileSystem {
     public let base: any FileSystem = SimulatedFileSystem(modelsPowerCuts: false)
     public let syncs = Gate()
@@ -42,7 +44,8 @@ public final class GatedDisk: ForwardingFileSystem {
     public init(checkedPath: String? = nil) { self.checkedPath = checkedPath }
 
     public func status(of path: String) throws(FileError) -> FileStatus? {
-        if path == checkedPath { checks.pass() }
+        let isInside = checkedPath.map { $0.hasSuffix("/") && path.hasPrefix($0) } ?? false
+        if path == checkedPath || isInside { checks.pass() }
         return try base.status(of: path)
     }
 

@@ -83,7 +83,8 @@ extension RequestHandlers {
             }
             do throws(Fault) {
                 return self.row(try view.scope.topic(name, for: .describe), view)
-            } catch  where error.code == .topicNotFound && mayCreate && !row.isInternal {
+            } catch  where KafkaErrorCode(error) == .unknownTopicOrPartition {
+                guard mayCreate, !row.isInternal else { throw error }
                 return self.row(try await create(name, in: view.scope), view)
             }
         } catch {

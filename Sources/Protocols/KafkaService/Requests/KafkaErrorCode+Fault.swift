@@ -13,6 +13,8 @@ extension KafkaErrorCode {
         case .invalidArgument where fault.mirrorRefusal != nil: self = .policyViolation
         case .unreachable where fault.mirrorRefusal != nil || fault == .earlyBatch:
             self = .notEnoughReplicas
+        // Clients retry this code in every response, also in those of coordinators.
+        case .notLeader where fault == .topicOpening: self = .unknownTopicOrPartition
         case .invalidArgument, .invalidUsage, .invalidValue: self = .invalidRequest
         case .topicNotFound, .partitionNotFound: self = .unknownTopicOrPartition
         case .topicExists: self = .topicAlreadyExists

@@ -4,7 +4,7 @@ internal import Bytes
 internal import ClusterCore
 internal import ControlCore
 internal import Coordinators
-internal import Faults
+package import Faults
 internal import HostCore
 internal import PartitionRuntime
 internal import Replication
@@ -91,11 +91,16 @@ final class Catalog: Sendable {
 
     func entry(_ name: String) throws(Fault) -> Entry {
         if let entry = self[name] { return entry }
-        throw view.read { $0.error(forUnknownTopic: name, hasPeers: hasPeers) }
+        throw view.read { view in
+            let fault = view.error(forUnknownTopic: name, hasPeers: hasPeers)
+            let isOpening = fault.code == .topicNotFound && view.state.topic(name) != nil
+            return isOpening ? .topicOpening : fault
+        }
     }
 
     func entry(_ id: TopicID) throws(Fault) -> Entry {
         if let entry = self[id] { return entry }
+        guard view.read({ $0.state.topic(id: id) == nil }) else { throw .topicOpening }
         throw Fault(.topicNotFound, "topic id \(id.text) does not exist")
     }
 
@@ -155,6 +160,14 @@ final class Catalog: Sendable {
             state.version += 1
         }
     }
+}
+
+extension Fault {
+    /// The fault for a topic that is in the cluster state, but not yet in the ``Catalog``.
+    ///
+    /// Opening the replicas of a topic with thousands of partitions takes seconds.
+    package static let topicOpening = Fault(
+        .notLeader, "the server is still opening the partitions of the topic")
 }
 
 extension Catalog.Entry {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import BrokerRuntime
+import ClusterCore
+import Faults
 import KafkaProtocol
 import Records
 import TestSupport
@@ -114,6 +116,33 @@ struct SlowDiskTests {
                 let synced: SyncGroupResponse = try await session.ask(.syncGroup, 3, sync)
                 #expect(synced.errorCode == .rebalanceInProgress)
             }
+        }
+    }
+
+    @Test("a topic whose partitions are still opening gives errors that clients retry")
+    func openingTopic() async throws {
+        let disk = GatedDisk(checkedPath: "/data/partitions/")
+        try await withListener(on: disk) { listener, broker in
+            let creation = try await disk.checks.holding {
+                let creation = Task {
+                    try await broker.createTopic("t", partitionCount: 1, settings: [:])
+                }
+                try await eventually("the topic's commit") { broker.clusterState.topic("t") != nil }
+                let id = try #require(broker.clusterState.topic("t")).id
+                let byName = #expect(throws: Fault.self) { try broker.topic("t") }
+                let byID = #expect(throws: Fault.self) { try broker.topic(id: id) }
+                let missing = #expect(throws: Fault.self) { try broker.topic("u") }
+                #expect(byName?.code.isRetryable == true)
+                #expect(byID?.code.isRetryable == true)
+                #expect(missing?.code == .topicNotFound)
+                try await KafkaTestClient.connect(to: listener) { session in
+                    let early: ProduceResponse = try await session.ask(
+                        .produce, 7, ProduceFetchTests.produce("t", batch(["early"])))
+                    #expect(try ProduceFetchTests.row(early).errorCode == .unknownTopicOrPartition)
+                }
+                return creation
+            }
+            #expect(try await creation.value == broker.topic("t"))
         }
     }
 
