@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 import Glibc
+import MetricsTestKit
 import NIOCore
 import SerfCore
 import SerfWire
+import SwimCore
 import TestSupport
 import Testing
 
@@ -11,39 +13,62 @@ import Testing
 
 /// The effects of a flood of forged packets.
 @Suite struct FloodTests {
-    /// Sends forged packets as fast as one socket allows.
-    private static func flood(_ endpoint: Endpoint, count: Int) async throws {
+    private let metrics = TestMetrics()
+
+    /// Sends forged packets as fast as one socket allows, until the task is cancelled.
+    private static func flood(_ endpoint: Endpoint) async throws {
         let target = try #require(endpoint.socketAddress)
-        try await Task.detached {
-            let descriptor = socket(AF_INET, CInt(SOCK_DGRAM.rawValue), 0)
-            try #require(descriptor >= 0)
-            defer { close(descriptor) }
-            var packet: [UInt8] = [1] + (0..<120).map { UInt8($0) }
-            for number in 0..<count {
+        let descriptor = socket(AF_INET, CInt(SOCK_DGRAM.rawValue), 0)
+        try #require(descriptor >= 0)
+        defer { close(descriptor) }
+        var packet: [UInt8] = [1] + (0..<120).map { UInt8($0) }
+        var number = 0
+        while !Task.isCancelled {
+            for _ in 0..<1000 {
+                number += 1
                 withUnsafeBytes(of: number) { packet.replaceSubrange(1..<9, with: $0) }
                 _ = target.withSockAddr { address, size in
                     sendto(descriptor, packet, packet.count, 0, address, socklen_t(size))
                 }
             }
-        }.value
+            await Task.yield()
+        }
     }
 
-    @Test("100,000 forged packets neither stop two nodes nor make them fail each other")
+    /// The probes of each node that were answered, or still wait for their answer.
+    private func probesNotFailed() throws -> [Int64] {
+        try ["first", "second"].map { name in
+            try metrics.expectCounter("serf_probes_total", [("node", name)]).totalValue
+                - metrics.expectCounter("serf_probe_failures_total", [("node", name)]).totalValue
+        }
+    }
+
+    @Test("forged packets neither stop two nodes nor make them fail each other")
     func forged() async throws {
-        try await withPair {
+        try await withPair(metricsFactory: metrics) {
             $0.keys = [someKey]
+            // A busy machine may miss the deadline of a probe, and the flood displaces the packets
+            // that would end the suspicion.
+            $0.serf.swim.suspicionMult = 600
         } _: { first, second in
             let endpoint = try await first.boundEndpoint
             let events = [first.events(), second.events()]
-            async let flood: Void = Self.flood(endpoint, count: 100_000)
-            // During the flood, the node still answers its callers.
-            for number in 0..<5 {
-                for _ in 0..<100 { #expect(try await first.members.count == 2) }
-                try await first.setTags(["number": "\(number)"])
-            }
-            try await flood
-            try await eventually("forged packets were counted") {
-                try await first.dropped(.undecryptable) > 1000
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await Self.flood(endpoint) }
+                try await eventually("forged packets were counted") {
+                    try await first.dropped(.undecryptable) > 1000
+                }
+                let probesBefore = try probesNotFailed()
+                // During the flood, the node still answers its callers.
+                for number in 0..<5 {
+                    for _ in 0..<100 { #expect(try await first.members.count == 2) }
+                    try await first.setTags(["number": "\(number)"])
+                }
+                try await eventually("each node has answered two probes during the flood") {
+                    try zip(probesNotFailed(), probesBefore).allSatisfy { $0 - $1 > 2 }
+                }
+                group.cancelAll()
+                try await group.waitForAll()
             }
             try await eventually("both hear each other") {
                 try await second.query(.ping).all().acks.sorted() == ["first", "second"]

@@ -82,15 +82,16 @@ extension SerfNode {
 
 /// Starts two nodes that have joined each other.
 func withPair<Value>(
+    metricsFactory: any MetricsFactory = NOOPMetricsHandler.instance,
     _ adjust: (inout SerfNodeSettings) -> Void = { _ in },
     _ body: (SerfNode, SerfNode) async throws -> Value
 ) async throws -> Value {
     var first = testSettings("first")
     adjust(&first)
-    return try await withNode(first) { first in
+    return try await withNode(first, metricsFactory: metricsFactory) { first in
         var second = testSettings("second")
         adjust(&second)
-        return try await withNode(second) { second in
+        return try await withNode(second, metricsFactory: metricsFactory) { second in
             try await second.join([first.address])
             try await eventuallySeen(first, second)
             return try await body(first, second)
