@@ -12,8 +12,8 @@ from server import eventually
 
 # Stands for the built tests: one hangs with a process of its own.
 TESTS = """#!/bin/bash
-echo '◇ Test "is quick" started.'
-echo '✔ Test "is quick" passed after 0.001 seconds.'
+echo '◇ Test "has failed quickly" started.'
+echo '✔ Test "has failed quickly" passed after 0.001 seconds.'
 echo '◇ Test "hangs" started.'
 setsid sleep 1000 &
 echo $! >>"$PROCESSES"
@@ -39,7 +39,7 @@ def test_a_test_that_hangs_is_named_and_ends_with_all_that_it_started(tmp_path):
             **os.environ, "CORDWOOD_BUILD": "", "MINUTES": "0.03", "PROCESSES": str(processes)})
     assert result.returncode == 1
     assert result.stdout.splitlines()[-1] == "0 passed, 1 failed"
-    assert '"hangs"' in result.stderr and '"is quick"' not in result.stderr
+    assert '"hangs"' in result.stderr and '"has failed quickly"' not in result.stderr
     started = processes.read_text().split()
     assert started
     eventually(lambda: not any(map(is_running, started)), what="the end of what was started")
