@@ -119,6 +119,35 @@ python_tests() { with_server .venv/bin/python -m pytest -q --tb=short -p no:cach
 # histories COUNT: simulates logs on faulty disks, and consumer groups.
 histories() { "$SIMULATE" --seed "$SEED" --count "$1"; }
 
+# replay_failed_seeds LINES: runs seeds of .ci/failed-seeds.txt: 30 means the last 30, +1 all.
+replay_failed_seeds() {
+    local lines line words count=0 failures=()
+    lines=$(grep -v -E '^\s*(#|$)' .ci/failed-seeds.txt | tail -n "$1") || return
+    while read -r line; do
+        read -ra words <<<"${line%%#*}"
+        count=$((count + 1))
+        replay "${words[@]}" </dev/null || failures+=("${words[*]}")
+    done <<<"$lines"
+    if [ ${#failures[@]} -gt 0 ]; then
+        printf 'failed: %s\n' "${failures[@]}"
+        return 1
+    fi
+    echo "$count seeds"
+}
+
+# replay SEED RUNNER ARGUMENT...: runs a line of .ci/failed-seeds.txt.
+replay() {
+    local -x SEED=$1
+    case "${2:-}" in
+        simulate) "$SIMULATE" "${@:3}" --seed "$SEED" ;;
+        swift) swift_tests "$3" ;;
+        *)
+            echo "unknown runner '${2:-}'; expected simulate or swift"
+            return 1
+            ;;
+    esac
+}
+
 stage_tools() { scripts/install-tools; }
 
 stage_build() { scripts/build; }

@@ -57,8 +57,8 @@ def test_the_gate_uses_fixed_seeds_and_ends_with_the_count(ci):
     assert status == 0
     assert lines[-1] == f"{100 + len(stages(lines)) - 1} passed, 0 failed"
     assert {"SEED=1 test gate", "SEED=1 power-cut quick", "SEED=1 chaos --minutes 1",
-            "SEED=1 hunt 30", "SEED=1 lint", "SEED=1 check-promises", "SEED=1 count-instructions",
-            "SEED=6874610682 simulate gossip --seed 6874610682"} <= set(calls)
+            "SEED=1 hunt 30", "SEED=1 lint", "SEED=1 check-promises", "SEED=1 count-instructions"
+            } <= set(calls)
     assert not [call for call in calls
                 if re.search(r" (fuzz|check-model|planted-bugs build)\b", call)]
     assert sorted(ci("run")[2]) == sorted(calls)
@@ -76,7 +76,7 @@ def test_the_gate_stops_after_a_failed_cheap_stage(ci, command, stage, next_comm
 
 
 @pytest.mark.parametrize("command, stage, count", [
-    ("^test", "tests", 3), ("^hunt 200 gossip", "gossip", 1), ("6874610682", "failed-seeds", 1),
+    ("^test", "tests", 3), ("^hunt 200 gossip", "gossip", 1),
     ("^simulate cluster --seed 7", "determinism", 1)])
 def test_a_failed_long_stage_fails_the_gate_after_the_others_have_run(ci, command, stage, count):
     status, lines, _ = ci("run", FAIL=command)
@@ -84,6 +84,17 @@ def test_a_failed_long_stage_fails_the_gate_after_the_others_have_run(ci, comman
     assert {"chaos", "servers"} <= set(stages(lines))
     assert f"      repeat with: SEED=1 .ci/run {stage}" in lines
     assert lines[-1].endswith(f" passed, {count} failed")
+
+
+@pytest.mark.parametrize("script, first", [("run", 11), ("soak", 1)])
+def test_the_gate_repeats_the_newest_failed_seeds_and_the_soak_all(ci, tmp_path, script, first):
+    (tmp_path / ".ci/failed-seeds.txt").write_text("".join(
+        f"# A comment.\n\n{seed} simulate gossip  # A fault.\n" for seed in range(1, 41)))
+    status, lines, calls = ci(f"{script} failed-seeds", FAIL="--seed 20$")
+    assert (status, stages(lines, "FAIL")) == (1, ["failed-seeds"])
+    assert "      | failed: 20 simulate gossip" in lines
+    assert [call for call in calls if " simulate " in call] == [
+        f"SEED={seed} simulate gossip --seed {seed}" for seed in range(first, 41)]
 
 
 @pytest.mark.parametrize("command, expected", [
@@ -212,10 +223,10 @@ def test_the_status_of_the_soak_counts_whole_passes_on_the_present_commit(ci, tm
     for document in ("Benchmarks/README.md", "docs/picture.png"):
         (tmp_path / document).touch()
     commit(tmp_path, "the passes, and documents")
-    assert status() == (1, ["repairs", "model"], f"2 of 36 stages have passed on {first}")
+    assert status() == (1, ["repairs", "model"], f"2 of 37 stages have passed on {first}")
     ci("soak model", FAIL="^check-model")
     (tmp_path / "change").touch()
-    assert status() == (1, ["repairs"], f"0 of 36 stages have passed on {first}+")
+    assert status() == (1, ["repairs"], f"0 of 37 stages have passed on {first}+")
     write_passes(ci, tmp_path, commit(tmp_path, "second"))
     assert status()[0] == 0
 
