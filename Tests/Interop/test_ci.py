@@ -77,6 +77,7 @@ def test_the_gate_stops_after_a_failed_cheap_stage(ci, command, stage, next_comm
 
 @pytest.mark.parametrize("command, stage, count", [
     ("^test", "tests", 3), ("^hunt 200 gossip", "gossip", 1),
+    ("--seed [0-9]{3,}$", "failed-seeds", 1),
     ("^simulate cluster --seed 7", "determinism", 1)])
 def test_a_failed_long_stage_fails_the_gate_after_the_others_have_run(ci, command, stage, count):
     status, lines, _ = ci("run", FAIL=command)
