@@ -418,7 +418,8 @@ let package = Package(
                 "HostCore", "Replication", "CommitLog", "PosixDisk", "Disk", "Records", "Faults",
                 "Bytes", arguments, logging,
             ]),
-        program("Client/cordwood", ["ServerCommands"]),
+        .target(name: "CDispatchGuard", path: "Sources/Client/CDispatchGuard"),
+        program("Client/cordwood", ["ServerCommands", "CDispatchGuard"]),
 
         // Seeded clusters, with oracles that check them.
         module("Simulation/SimulationCore", ["Bytes"], settings: pure),
