@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Listeners of a server that has no file descriptor left for another connection."""
+"""A server that has no file descriptor left."""
 
+import contextlib
 import resource
+import signal
 import socket
 import time
 
+import grpc
 import pytest
 
 from clients import Client, topics
 from kafka_wire import NONE, Wire, api_versions
+from server import eventually
 
 
 def connect(address):
@@ -45,6 +49,7 @@ def test_a_connection_that_finds_no_descriptor_waits_and_costs_nothing(make_serv
     assert used < 0.2, f"{used:.2f} s of processor time in 2 s"
     for connection in connections:
         connection.close()
+    assert server.is_running(), server.log()
     with Wire(server) as wire:
         assert wire.ask(api_versions()).error_code == NONE
     Client(server.channel()).topics.ListTopics(topics.ListTopicsRequest(), timeout=60)
@@ -56,3 +61,59 @@ def test_a_connection_that_finds_no_descriptor_waits_and_costs_nothing(make_serv
                 pass
         except ConnectionResetError:
             pass
+
+
+@contextlib.contextmanager
+def without_descriptors(server):
+    limits = resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+    yield
+    assert server.is_running(), server.log()
+    resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, limits)
+
+
+def test_a_server_without_descriptors_survives_a_backlog_of_tasks(make_server):
+    server = make_server()
+    client = Client(server.channel())
+    client.create("kept")
+    with without_descriptors(server):
+        # Once a second, Dispatch opens files in /proc if a task waits for a thread. After a pause,
+        # that check is due together with the timers of all tasks.
+        server.process.send_signal(signal.SIGSTOP)
+        time.sleep(1.1)
+        server.process.send_signal(signal.SIGCONT)
+        listed = client.topics.ListTopics(topics.ListTopicsRequest(), timeout=60)
+        assert "kept" in [topic.name for topic in listed.topics]
+
+
+def test_a_server_takes_records_again_after_its_journal_lacked_a_descriptor(make_server):
+    server = make_server()
+    client = Client(server.channel())
+    client.create("orders")
+    acknowledged = []
+
+    def is_acknowledged():
+        value = f"record {len(acknowledged)}".encode()
+        try:
+            acknowledged.append((client.produce("orders", [value]).base_offset, value))
+        except grpc.RpcError:
+            return False
+        return True
+
+    assert is_acknowledged()
+    with without_descriptors(server):
+        # Needs files, so the server closes its idle ones, the journal of votes among them.
+        with contextlib.suppress(grpc.RpcError):
+            client.topics.CreateTopic(topics.CreateTopicRequest(name="late"), timeout=2)
+        # The journal records the ends of the logs once a second.
+        deadline = time.monotonic() + 3
+        while time.monotonic() < deadline:
+            is_acknowledged()
+            time.sleep(0.05)
+    eventually(is_acknowledged, what="that a record is acknowledged")
+    client.create("later")
+    client.produce("later", [b"first"])
+    server.kill()
+    client = Client(server.start().channel())
+    assert set(acknowledged) <= set(client.read("orders"))
+    assert client.read("later") == [(0, b"first")]

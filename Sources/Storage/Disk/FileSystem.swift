@@ -45,6 +45,11 @@ public protocol FileSystem: Sendable {
     /// At this limit, the first write to a further file waits for the sync of another one.
     var writtenFilesMax: Int { get }
 
+    /// Keeps a directory open, and also each file that is opened directly in it from now on.
+    ///
+    /// Calls of these files and syncs of the directory then cannot fail for lack of descriptors.
+    func reserveDescriptors(in directory: String) throws(FileError)
+
     /// The free and total space of the file system of `path`.
     func space(at path: String) throws(FileError) -> DiskSpace
 
@@ -54,6 +59,8 @@ public protocol FileSystem: Sendable {
 
 extension FileSystem {
     public var writtenFilesMax: Int { .max }
+
+    public func reserveDescriptors(in directory: String) throws(FileError) {}
 }
 
 /// An open file.

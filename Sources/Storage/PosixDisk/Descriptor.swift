@@ -7,9 +7,9 @@ internal import Synchronization
 
 /// An open file's descriptor, which the budget may close and reopen.
 ///
-/// An idle descriptor can be closed, with two exceptions: after a write and before the file's own next
-/// sync, since a new descriptor could miss the error of a failed writeback; and when its file has lost
-/// its name. The mutex guards the state; `list` changes only under the budget's lock, which is
+/// An idle descriptor can be closed, with three exceptions: after a write and before the file's own next
+/// sync, since a new descriptor could miss the error of a failed writeback; when its file has lost
+/// its name; and when it is reserved. The mutex guards the state; `list` changes only under the budget's lock, which is
 /// taken first.
 final class Descriptor: Sendable {
     /// The descriptor's position in the budget's tables.
@@ -38,7 +38,7 @@ final class Descriptor: Sendable {
         var uses = 0
         /// Whether it was used since the budget's hand last passed.
         var isReferenced = false
-        /// Whether the file has lost its name or is about to.
+        /// Whether the descriptor is reserved, or the file has lost its name or is about to.
         var isPinned: Bool
         /// Incremented at the start and at the end of each write, so that a sync knows which writes
         /// it covers.
@@ -61,14 +61,17 @@ final class Descriptor: Sendable {
     /// The path that the file was first opened with, used in messages.
     let path: String
     let mode: OpenMode
+    /// Whether the descriptor is reserved for the file, so that no call has to open it again.
+    let staysOpen: Bool
     let state: Mutex<State>
     /// Held during a sync: of two at once, the kernel reports a lost write to only one.
     let syncing = Mutex(())
 
-    init(_ path: String, _ mode: OpenMode, isPinned: Bool) {
+    init(_ path: String, _ mode: OpenMode, staysOpen: Bool, isVanishing: Bool) {
         self.path = path
         self.mode = mode
-        state = Mutex(State(isPinned: isPinned, location: path))
+        self.staysOpen = staysOpen
+        state = Mutex(State(isPinned: staysOpen || isVanishing, location: path))
     }
 
     // An early sync may outlast the file object. Closing the number under it would let it sync another

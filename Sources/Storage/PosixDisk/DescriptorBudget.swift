@@ -6,7 +6,7 @@ internal import Synchronization
 ///
 /// ```
 ///          open           write
-/// closed ───────▶ closable ─────▶ written        pinned: the file has no name
+/// closed ───────▶ closable ─────▶ written        pinned: reserved, or the file has no name
 ///        ◀───────          ◀─────
 ///          evict           sync, by the owner or by EarlySyncer
 /// ```

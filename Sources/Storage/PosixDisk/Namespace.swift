@@ -19,10 +19,10 @@ final class Namespace: Sendable {
     private let gate = RenameGate()
 
     /// Registers a descriptor at its path, without opening it.
-    func makeDescriptor(_ path: String, _ mode: OpenMode) -> Descriptor {
+    func makeDescriptor(_ path: String, _ mode: OpenMode, staysOpen: Bool) -> Descriptor {
         tables.withLock { tables in
-            let isPinned = tables.vanishing[path] != nil
-            let descriptor = Descriptor(path, mode, isPinned: isPinned)
+            let descriptor = Descriptor(
+                path, mode, staysOpen: staysOpen, isVanishing: tables.vanishing[path] != nil)
             tables.files[path, default: []].append(descriptor)
             return descriptor
         }
@@ -68,7 +68,7 @@ final class Namespace: Sendable {
                 if isGone {
                     Self.drop(file, from: path, &tables)
                 } else if rest == 0 {
-                    file.state.withLock { $0.isPinned = false }
+                    file.state.withLock { $0.isPinned = file.staysOpen }
                 }
             }
         }

@@ -82,9 +82,12 @@ final class PosixFile: File {
 
     var path: String { descriptor.path }
 
-    init(_ path: String, _ mode: OpenMode, _ owner: DescriptorOwner) throws(FileError) {
+    /// - Parameter staysOpen: Whether the budget must not close the descriptor.
+    init(
+        _ path: String, _ mode: OpenMode, _ owner: DescriptorOwner, staysOpen: Bool
+    ) throws(FileError) {
         self.owner = owner
-        descriptor = owner.names.makeDescriptor(path, mode)
+        descriptor = owner.names.makeDescriptor(path, mode, staysOpen: staysOpen)
         // If this throws, `deinit` still runs and removes the descriptor.
         _ = try owner.enter(descriptor)
         descriptor.leave()

@@ -22,6 +22,8 @@ public final class PosixFileSystem: FileSystem {
     /// These stay open, because the kernel reports a failed write once to each descriptor that was
     /// open at the time.
     private let devices = Mutex<[UInt64: Int32]>([:])
+    /// The directories of ``reserveDescriptors(in:)``, by path.
+    private let reserved = Mutex<[String: OpenDirectory]>([:])
 
     /// Creates a file system with a budget of descriptors.
     ///
@@ -60,6 +62,11 @@ public final class PosixFileSystem: FileSystem {
     public var openDescriptors: Int { owner.budget.openCount }
 
     public let writtenFilesMax: Int
+
+    public func reserveDescriptors(in directory: String) throws(FileError) {
+        let opened = try openDirectory(directory)
+        reserved.withLock { $0[directory] = opened }
+    }
 
     public func createDirectory(_ path: String) throws(FileError) {
         if mkdir(path, 0o750) == 0 { return }
@@ -116,7 +123,9 @@ public final class PosixFileSystem: FileSystem {
     }
 
     public func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any File {
-        try PosixFile(path, mode, owner)
+        let directory = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)])
+        let isReserved = reserved.withLock { $0[directory] != nil }
+        return try PosixFile(path, mode, owner, staysOpen: isReserved)
     }
 
     public func remove(_ path: String) throws(FileError) {
@@ -163,14 +172,20 @@ public final class PosixFileSystem: FileSystem {
     }
 
     public func syncDirectory(_ path: String) throws(FileError) {
-        let number = try openNumber(.syncDirectory, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        defer { SystemCall.close(number) }
+        let directory: OpenDirectory
         do throws(FileError) {
-            _ = try SystemCall.retrying(.syncDirectory, path) { fsync(number) }
-        } catch  where error.code == EINVAL || error.code == EOPNOTSUPP {
-            // Shared folders of virtual machines and some network file systems do not support this;
-            // nothing more can be done for the durability of names there.
+            // Preferred to the reserved one, since the path may lead to another directory by now.
+            directory = try openDirectory(path)
+        } catch {
+            guard error.isShortage, let spare = reserved.withLock({ $0[path] }) else { throw error }
+            directory = spare
         }
+        try directory.sync()
+    }
+
+    private func openDirectory(_ path: String) throws(FileError) -> OpenDirectory {
+        let number = try openNumber(.syncDirectory, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        return OpenDirectory(number, path)
     }
 
     private func openNumber(

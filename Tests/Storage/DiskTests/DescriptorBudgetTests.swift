@@ -157,6 +157,31 @@ struct DescriptorBudgetTests {
         }
     }
 
+    @Test("needs no free descriptor for the files and the sync of a reserved directory")
+    func servesReservedDirectory() async {
+        await #expect(processExitsWith: .success) {
+            let disk = try TestDisk(.posix)
+            let (system, directory) = (PosixFileSystem(), disk.path("store"))
+            try system.createDirectory(directory + "/below")
+            try system.reserveDescriptors(in: directory)
+            let reserved = try system.open(directory + "/a.new", .create)
+            let other = try system.open(directory + "/below/a", .create)
+            var usual = rlimit()
+            getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &usual)
+            var limit = rlimit(rlim_cur: 0, rlim_max: usual.rlim_max)
+            // Removing the test's folder needs descriptors.
+            defer { setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &usual) }
+            guard setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0,
+                reason({ try system.syncDirectory(directory + "/below") }) == .descriptors,
+                reason({ try other.write([1], at: 0) }) == .descriptors
+            else { exit(2) }
+            try reserved.write([1], at: 0)
+            try reserved.sync()
+            try system.rename(directory + "/a.new", to: directory + "/a")
+            try system.syncDirectory(directory)
+        }
+    }
+
     @Test("waits for a descriptor that somebody gives back in a moment")
     func waitsOutShortage() async {
         await #expect(processExitsWith: .success) {
@@ -255,7 +280,7 @@ struct DescriptorBudgetTests {
     @Test("believes no sync of a file after one that failed")
     func poisons() throws {
         let disk = try TestDisk(.posix)
-        let descriptor = Descriptor(disk.path("a"), .create, isPinned: false)
+        let descriptor = Descriptor(disk.path("a"), .create, staysOpen: false, isVanishing: false)
         let failure = FileError(.sync, disk.path("a"), code: EIO, reason: .inputOutput)
         #expect(try descriptor.beginSync() == 0)
         #expect(descriptor.countWrite())
@@ -268,7 +293,7 @@ struct DescriptorBudgetTests {
 
     @Test("covers no write by a sync that began before the write ended")
     func countsWrites() throws {
-        let descriptor = Descriptor("a", .create, isPinned: false)
+        let descriptor = Descriptor("a", .create, staysOpen: false, isVanishing: false)
         _ = descriptor.countWrite()
         let covered = try descriptor.beginSync()
         _ = descriptor.countWrite()

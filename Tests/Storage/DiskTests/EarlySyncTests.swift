@@ -77,7 +77,7 @@ struct EarlySyncTests {
         let disk = try TestDisk(.posix)
         let budget = DescriptorBudget(idleMax: 1, totalMax: 100)
         let owner = DescriptorOwner(budget: budget, syncer: EarlySyncer(budget, writtenMax: 100))
-        var file: PosixFile? = try PosixFile(disk.path("a"), .create, owner)
+        var file: PosixFile? = try PosixFile(disk.path("a"), .create, owner, staysOpen: false)
         try file?.write([1], at: 0)
         var chosen = budget.beginEarlySync()
         #expect(budget.beginEarlySync()?.value == nil)
@@ -90,7 +90,7 @@ struct EarlySyncTests {
 
     @Test("count an early sync once, and not after a further write")
     func countsOnce() throws {
-        let descriptor = Descriptor("a", .create, isPinned: false)
+        let descriptor = Descriptor("a", .create, staysOpen: false, isVanishing: false)
         descriptor.state.withLock { $0.earlySync = .done }
         #expect(descriptor.takeEarlySync())
         #expect(!descriptor.takeEarlySync())

@@ -85,6 +85,8 @@ public final class HardStateJournal {
         // disk.
         let (bytes, count) = content.file(reserve: reserve)
         do throws(FileError) {
+            // A failed write or sync stops all replicas, so none may depend on a free descriptor.
+            try fileSystem.reserveDescriptors(in: directory)
             file = try Self.write(bytes, in: directory, on: fileSystem)
             let result = JournalSync(
                 file: file, count: count, isUnnamed: true, directory: directory,

@@ -11,6 +11,10 @@ package struct WatchedFileSystem: FileSystem {
 
     package var writtenFilesMax: Int { base.writtenFilesMax }
 
+    package func reserveDescriptors(in directory: String) throws(FileError) {
+        try Pulse.callingDisk { () throws(FileError) in try base.reserveDescriptors(in: directory) }
+    }
+
     package func createDirectory(_ path: String) throws(FileError) {
         try Pulse.callingDisk { () throws(FileError) in try base.createDirectory(path) }
     }
