@@ -45,8 +45,7 @@ final class ControlContext {
     var previousDefaults: TopicDefaults?
     /// Tracks the Raft terms of deleted topics, so that a recreated topic gets a higher leader
     /// epoch.
-    lazy var deletedTerms = DeletedTopicTerms(
-        in: directory, isStandalone: !settings.layout.hasPeers)
+    var deletedTerms: DeletedTopicTerms
 
     /// The callbacks that wait for a condition or a deadline.
     private var waits: [WaitingCallback] = []
@@ -61,11 +60,16 @@ final class ControlContext {
     /// The callbacks of the pending background tasks on the bucket.
     private var bucketCallbacks: [CorrelationID: Completion<any Sendable>] = [:]
 
-    init(_ settings: ControlSettings, directory: DataDirectory, now: NodeTime, seed: UInt64) {
+    init(
+        _ settings: ControlSettings, directory: DataDirectory,
+        deletions: TopicDeletionCount = TopicDeletionCount(), now: NodeTime, seed: UInt64
+    ) {
         self.settings = settings
         self.directory = directory
         self.now = now
         random = SplitMix64(seed: seed)
+        deletedTerms = DeletedTopicTerms(
+            deletions, in: directory, isStandalone: !settings.layout.hasPeers)
         view = ClusterView(localServer: settings.identity.server, at: now.milliseconds)
     }
 

@@ -122,7 +122,9 @@ package final class ControlNode {
         _ settings: ControlSettings, directory: DataDirectory, metadata snapshot: LogSnapshot,
         now: NodeTime, seed: UInt64
     ) throws(Fault) {
-        context = ControlContext(settings, directory: directory, now: now, seed: seed)
+        context = ControlContext(
+            settings, directory: directory, deletions: try TopicDeletionCount(in: directory),
+            now: now, seed: seed)
         metadata = MetadataLog(context)
         featureGate = try FeatureGate(context)
         peers = try PeerTracker(context)

@@ -30,10 +30,10 @@ struct DeletedTopicTerms {
     private let isStandalone: Bool
     private var deletions: TopicDeletionCount
 
-    init(in directory: DataDirectory, isStandalone: Bool) {
+    init(_ deletions: TopicDeletionCount, in directory: DataDirectory, isStandalone: Bool) {
         self.directory = directory
         self.isStandalone = isStandalone
-        deletions = TopicDeletionCount(in: directory)
+        self.deletions = deletions
     }
 
     /// The term of the first leader of a new partition.

@@ -225,7 +225,7 @@ package struct ReplicaSpec: Sendable, Equatable {
         // Keep the metadata log's term above the terms of all deleted topics. New partitions derive
         // their first term from the metadata log's term.
         if group == .metadata, hasPeers {
-            settings.termMin = Term(TopicDeletionCount(in: directory).termFloor)
+            settings.termMin = Term(try TopicDeletionCount(in: directory).termFloor)
         }
         guard isRebuilding, folder == nil, formerMembers == nil else {
             settings.isRebuilding = isRebuilding

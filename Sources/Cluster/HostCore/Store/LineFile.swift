@@ -37,7 +37,7 @@ struct LineFile {
                 .bytes(at: 0, count: min(Self.sizeMax, Int(clamping: status.size)))
             return String(decoding: bytes, as: UTF8.self).split(separator: "\n")
         } catch {
-            throw Fault(.dataDirectoryUnusable, error.description)
+            throw Fault(error.isShortage ? .overloaded : .dataDirectoryUnusable, error.description)
         }
     }
 

@@ -20,9 +20,9 @@ package struct TopicDeletionCount {
     package init() {}
 
     /// Reads the file; ignores damage, which ``StoreCheck`` has already reported.
-    package init(in directory: DataDirectory) {
+    package init(in directory: DataDirectory) throws(Fault) {
         let file = LineFile(Self.fileName, in: directory.path, on: directory.fileSystem)
-        self = (try? file.read(as: Self.init(lines:))) ?? TopicDeletionCount()
+        self = try file.readLines().flatMap(Self.init(lines:)) ?? TopicDeletionCount()
     }
 
     init?(lines: [Substring]) {

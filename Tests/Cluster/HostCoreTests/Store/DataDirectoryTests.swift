@@ -234,4 +234,15 @@ struct DataDirectoryTests {
         try directory.write(membership)
         #expect(try directory.readMembership()?.start == StartID(incarnation: 4, mark: 1))
     }
+
+    @Test("does not take an unreadable count of deletions for zero")
+    func unreadableDeletions() throws {
+        let directory = try open()
+        try write("cordwood-deletions-1\n3\n9\n", to: "deletions")
+        disk.faults.open = .always
+        let fault = #expect(throws: Fault.self) { try TopicDeletionCount(in: directory) }
+        #expect(fault?.code == .overloaded)
+        disk.faults.open = .never
+        #expect(try TopicDeletionCount(in: directory).termFloor == 9)
+    }
 }
