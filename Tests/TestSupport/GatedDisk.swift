@@ -40,8 +40,13 @@ public final class GatedDisk: ForwardingFileSystem {
     public let syncs = Gate()
     public let checks = Gate()
     private let checkedPath: String?
+    private let syncedName: String?
 
-    public init(checkedPath: String? = nil) { self.checkedPath = checkedPath }
+    /// - Parameter syncedName: If given, only files with this text in their paths pass ``syncs``.
+    public init(checkedPath: String? = nil, syncedName: String? = nil) {
+        self.checkedPath = checkedPath
+        self.syncedName = syncedName
+    }
 
     public func status(of path: String) throws(FileError) -> FileStatus? {
         let isInside = checkedPath.map { $0.hasSuffix("/") && path.hasPrefix($0) } ?? false
@@ -50,17 +55,19 @@ public final class GatedDisk: ForwardingFileSystem {
     }
 
     public func syncDirectory(_ path: String) throws(FileError) {
-        syncs.pass()
+        if syncedName == nil { syncs.pass() }
         try base.syncDirectory(path)
     }
 
     public func syncAll(at path: String) throws(FileError) {
-        syncs.pass()
+        if syncedName == nil { syncs.pass() }
         try base.syncAll(at: path)
     }
 
     public func open(_ path: String, _ mode: OpenMode) throws(FileError) -> any File {
-        GatedFile(base: try base.open(path, mode), syncs: syncs)
+        let file = try base.open(path, mode)
+        return syncedName.map { path.contains($0) } == false
+            ? file : GatedFile(base: file, syncs: syncs)
     }
 }
 

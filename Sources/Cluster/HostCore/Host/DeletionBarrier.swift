@@ -28,11 +28,10 @@ package enum DeletionPermit: Sendable {
 struct DeletionBarrier {
     /// The commit index of the metadata log when the wait began; `nil` while nothing waits.
     private var awaitedCommit: LogIndex?
-    /// The number of records in the journal of votes that must be synced to make `awaitedCommit`
-    /// durable.
+    /// The version of the journal of votes that must be synced to make `awaitedCommit` durable.
     ///
     /// It is `nil` until `awaitedCommit` has been written to the journal.
-    private var recordCount: UInt64?
+    private var awaitedVersion: UInt64?
 
     /// Returns whether replicas may be deleted; `nil` until the metadata log's commit index is
     /// durable in the journal of votes.
@@ -42,7 +41,7 @@ struct DeletionBarrier {
     mutating func permit(at node: ReplicaNode) -> DeletionPermit? {
         guard let decision = decide(at: node) else { return nil }
         awaitedCommit = nil
-        recordCount = nil
+        awaitedVersion = nil
         return decision
     }
 
@@ -55,12 +54,9 @@ struct DeletionBarrier {
         guard node.journalRecord(of: .metadata)?.commit ?? .zero >= commit else {
             return node.recordCommit(commit, of: metadata) ? nil : .forced
         }
-        let journal = node.commons.journal.with { (count: $0.count, syncedCount: $0.syncedCount) }
-        let wanted = recordCount ?? journal.count
-        recordCount = wanted
-        // Wait for no more records than the journal of votes has now: it may have been compacted
-        // during the wait.
-        if journal.syncedCount >= min(wanted, journal.count) { return .granted }
+        let version = awaitedVersion ?? node.journalVersion
+        awaitedVersion = version
+        if node.isJournalSynced(through: version) { return .granted }
         node.syncJournal()
         return nil
     }

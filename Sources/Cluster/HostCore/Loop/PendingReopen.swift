@@ -22,6 +22,10 @@ struct PendingReopen<Handle> {
     let partition: Handle
     /// The description from which the replica is opened, with the topic's current settings.
     var spec: ReplicaSpec
+    /// The version of the journal of votes that has the closed replica's last record.
+    ///
+    /// It must be synced first, because the reopened replica takes its record for durable.
+    let journalVersion: UInt64
     /// Whether the log's files are first moved to a `.damaged` folder, so that the replica is
     /// rebuilt.
     var startsRebuild = false

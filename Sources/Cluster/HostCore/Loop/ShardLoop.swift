@@ -429,7 +429,8 @@ package final class ShardLoop<Open: ShardReplica> {
         guard !isClosed else {
             return outputs.append(.ended(partition, nil, because: .stopping, nil))
         }
-        reopens[spec.group] = PendingReopen(partition: partition, spec: spec)
+        reopens[spec.group] = PendingReopen(
+            partition: partition, spec: spec, journalVersion: node.journalVersion)
         guard let fault, !fault.isShortage else { return }
         reopens[spec.group]?.schedule = .awaitingRebuild
         host.repairs.recordOpenFailure(spec.group, because: fault)
@@ -464,6 +465,7 @@ package final class ShardLoop<Open: ShardReplica> {
         guard !reopens.isEmpty, hasDiskSpace else { return }
         let due = reopens.filter { group, reopen in
             reopen.isDue(at: now) && !jobs.isChangingFiles(of: group)
+                && node.isJournalSynced(through: reopen.journalVersion)
                 && host.mayReopen(reopen.spec, in: directory)
         }
         for (group, reopen) in due.sorted(by: { $0.key < $1.key }) {

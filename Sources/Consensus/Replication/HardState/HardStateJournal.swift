@@ -50,7 +50,12 @@ public final class HardStateJournal {
     public private(set) var count: UInt64
     /// The number of records known to be durable.
     public private(set) var syncedCount: UInt64
-    private var ticketIsOut = false
+    /// The number of appends since the journal was opened; a rewrite does not lower it.
+    package private(set) var version: UInt64 = 0
+    /// The latest ``version`` that is durable.
+    package private(set) var syncedVersion: UInt64 = 0
+    /// The version that the running sync covers; `nil` if no sync is running.
+    private var versionBeingSynced: UInt64?
     /// Whether the next sync rewrites the file, whatever its size.
     package var wantsRewrite = false
     /// Whether the durable file says that the store's write-ahead log must have a manifest.
@@ -229,6 +234,7 @@ public final class HardStateJournal {
             try undo(error, to: count * UInt64(HardStateRecord.size))
         }
         count += UInt64(records.count)
+        version += 1
         fileSize = max(fileSize, count * UInt64(HardStateRecord.size))
         for record in records { content.note(record) }
     }
@@ -285,10 +291,10 @@ public final class HardStateJournal {
     ///
     /// Run the ticket on any thread and pass it to ``endSync(_:_:)``.
     public func beginSync() -> HardStateTicket? {
-        guard needsSync, !ticketIsOut else { return nil }
+        guard needsSync, versionBeingSynced == nil else { return nil }
         compactIfLarge()
         guard failure == nil else { return nil }
-        ticketIsOut = true
+        versionBeingSynced = version
         let sync = JournalSync(
             file: file, count: count, isUnnamed: isUnnamed, directory: directory,
             fileSystem: fileSystem)
@@ -297,10 +303,9 @@ public final class HardStateJournal {
 
     /// Completes a sync.
     public func endSync(_ ticket: HardStateTicket, _ result: Result<Void, FileError>) {
-        guard ticketIsOut, case .file(let ticket) = ticket.work else {
+        guard let covered = versionBeingSynced.take(), case .file(let ticket) = ticket.work else {
             preconditionFailure("no sync was begun")
         }
-        ticketIsOut = false
         guard failure == nil else { return }
         switch result {
         case .failure(let error): failure = error
@@ -310,6 +315,7 @@ public final class HardStateJournal {
                 "a sync that went backwards")
             isUnnamed = false
             syncedCount = ticket.count
+            syncedVersion = covered
             expectsWAL = fileExpectsWAL
         }
     }

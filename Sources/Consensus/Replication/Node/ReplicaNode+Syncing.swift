@@ -172,6 +172,14 @@ extension ReplicaNode {
         commons.journal.with { $0.record(of: group) }
     }
 
+    /// Identifies the records that the journal has now, for ``isJournalSynced(through:)``.
+    package var journalVersion: UInt64 { commons.journal.with { $0.version } }
+
+    /// Whether the records that the journal had at a version are durable, whatever later ones are.
+    package func isJournalSynced(through version: UInt64) -> Bool {
+        commons.journal.with { $0.syncedVersion >= version }
+    }
+
     /// Asks for a record in the journal at the end of the turn.
     func ask(_ record: HardStateRecord, of replica: Replica? = nil, version: UInt64 = 0) {
         // A later record replaces an earlier one of the same group, which bounds the queue.

@@ -44,11 +44,19 @@ extension ReplicaNode {
             return
         }
         for (record, replica) in records {
+            if record.durable.start < replica.vouched.start {
+                replica.formerStart = (replica.journalStart, journalVersion)
+            }
             (replica.vouched, replica.vouchedPurge) = (record.durable, record.purge)
             replica.vouchedPin = record.pinnedIndex
         }
-        for replica in ahead { replica.isAhead = false }
-        ahead.removeAll(keepingCapacity: true)
+        for replica in ahead {
+            if let former = replica.formerStart, isJournalSynced(through: former.replacedIn) {
+                replica.formerStart = nil
+            }
+            replica.isAhead = replica.formerStart != nil
+        }
+        ahead.removeAll { !$0.isAhead }
         if !records.isEmpty { scheduler.markDirty(.journal) }
     }
 
@@ -91,16 +99,14 @@ extension ReplicaNode {
     func releasePin(of replica: Replica) {
         if replica.vouchedPin > .zero {
             replica.vouchedPin = .zero
-            replica.unpinRecordCount = nil
+            replica.unpinVersion = nil
             ask(record(of: replica))
         } else if asked.isEmpty {
             // Wait for no later records: on a slow disk, other replicas add some during each sync.
-            // A rewrite of the journal lowers the count, and includes all earlier records.
-            let (count, syncedCount) = commons.journal.with { ($0.count, $0.syncedCount) }
-            let wanted = min(replica.unpinRecordCount ?? count, count)
-            replica.unpinRecordCount = wanted
-            guard syncedCount >= wanted else { return }
-            replica.unpinRecordCount = nil
+            let wanted = replica.unpinVersion ?? journalVersion
+            replica.unpinVersion = wanted
+            guard isJournalSynced(through: wanted) else { return }
+            replica.unpinVersion = nil
             replica.raft.unpin()
         }
     }

@@ -33,11 +33,14 @@ struct ArchiveSurvey {
 // The answers only choose the moment. Safety rests on the followers, which refuse the entry that ends the
 // archive until they have the records.
 extension Replica {
+    /// The highest start that the journal may have after a crash.
+    var journalStart: Offset { max(vouched.start, formerStart?.offset ?? .zero) }
+
     /// The local start that holds after a crash too: recovery takes the journal's, if that is higher.
-    var recordedLocalStart: Offset { max(log.localStart, vouched.start) }
+    var recordedLocalStart: Offset { max(log.localStart, journalStart) }
 
     /// Whether the journal has a start that would remove records which no archive may have.
-    package var hasOutdatedStart: Bool { log.archive != nil && vouched.start > log.localStart }
+    package var hasOutdatedStart: Bool { log.archive != nil && journalStart > log.localStart }
 
     /// Takes the next round.
     ///

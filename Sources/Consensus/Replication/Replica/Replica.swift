@@ -94,17 +94,19 @@ public final class Replica {
     var vouched: DurableExtent
     /// The last of the entries after ``vouched`` that the journal records.
     var vouchedPin: LogIndex
-    /// The number of the journal's records that must be synced before a leader may replace the
-    /// pinned entries; `nil` unless a leader waits for that.
-    var unpinRecordCount: UInt64?
+    /// A higher start than that of ``vouched``, which counts until a version of the journal is synced.
+    var formerStart: (offset: Offset, replacedIn: UInt64)?
+    /// The version of the journal that must be synced before a leader may replace the pinned entries;
+    /// `nil` unless a leader waits for that.
+    var unpinVersion: UInt64?
     /// The part of the log that may lack tombstones, as the journal records it.
     var vouchedPurge: PurgeExtent
     /// Whether the log was opened in place of one with entries that it may lack.
     package let isReplacement: Bool
     /// The commit index that the journal keeps for a log that is being rebuilt.
     let commitFloor: LogIndex
-    /// Whether the log may be durable beyond ``vouched``, which the node then updates in the
-    /// journal.
+    /// Whether the node has to update ``vouched`` or ``formerStart``, since the log or the journal may
+    /// be durable beyond them.
     var isAhead = false
     /// The wall clock's time, as the node sets it before each call.
     var now: Timestamp

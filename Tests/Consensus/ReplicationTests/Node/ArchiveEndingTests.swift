@@ -123,6 +123,20 @@ struct ArchiveEndingTests {
         }
     }
 
+    @Test("waits until the journals have synced the downloads") mutating func journal() throws {
+        try fill()
+        try evict(at: follower)
+        try configure(.downloading)
+        tick()
+        try download(at: follower)
+        harness.stalled = [follower]
+        tick()
+        #expect(try !log(leader).mayEndArchive, "a power cut would bring back the higher start")
+        harness.stalled = []
+        tick()
+        #expect(try log(leader).mayEndArchive)
+    }
+
     @Test("lets a follower that was down copy the downloaded entries") mutating func copy() throws {
         harness.crash(follower)
         try fill()

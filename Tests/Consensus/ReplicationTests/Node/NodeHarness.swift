@@ -33,6 +33,8 @@ final class NodeHarness {
     var cut: Set<UInt64> = []
     /// Selects further messages that are lost.
     var drops: (PeerMessage) -> Bool = { _ in false }
+    /// The nodes whose syncs do not complete.
+    var stalled: Set<Int> = []
     private(set) var events: [[ReplicaEvent]]
     /// The outcomes of each node's appends, in order.
     private(set) var outcomes: [[Bool]]
@@ -164,7 +166,7 @@ final class NodeHarness {
                 message.messages.removeAll(where: drops)
                 turn(Int(message.to) - 1) { $0.receive(message) }
             }
-            let syncing = synced ?? Array(ids.indices)
+            let syncing = synced ?? ids.indices.filter { !stalled.contains($0) }
             for number in syncing { sync(number) }
             if network.isEmpty, syncing.allSatisfy({ rounds[$0] == nil }) { return }
         }

@@ -2,6 +2,7 @@
 
 import Disk
 import Faults
+import HostCore
 import Records
 import Replication
 import SimulatedDisk
@@ -134,6 +135,39 @@ struct LogThreadTests {
     @Test("opens a log anew that lacked a descriptor for its next segment")
     func resumesAfterAShortage() async throws {
         try await checkRevival(expecting: .storageFailed) { $0.open = .always }
+    }
+
+    @Test("opens a log anew only after the journal has synced its record")
+    func reopensAfterTheJournal() async throws {
+        // Each opening of a log first looks for this folder.
+        let damaged =
+            "/data/partitions/\(ReplicaFolder(topic: TestServer.topic, partition: 0).name).damaged"
+        let disk = GatedDisk(checkedPath: damaged, syncedName: HardStateJournal.name)
+        let simulated = try #require(disk.base as? SimulatedFileSystem)
+        let server = try TestServer(disk)
+        try await server.open("logs", partitionCount: 1, settings: ["segment.bytes": "\(1 << 20)"])
+        let partition = try server.partition(0)
+        let (syncs, openings) = (disk.syncs.count, disk.checks.count)
+        try await disk.syncs.holding {
+            for number in 0..<3 {
+                _ = try await partition.append(Samples.batch(number..<(number + 1), size: 300_000))
+            }
+            try await eventually("the journal records the log's end") { disk.syncs.count > syncs }
+            simulated.faults.open = .always
+            await #expect(throws: Fault.self) {
+                _ = try await partition.append(Samples.batch(3..<4, size: 300_000))
+            }
+            simulated.faults.open = .never
+            // The loop closes a failed log in its next tick, which comes each second.
+            try await Task.sleep(for: .seconds(2))
+            #expect(disk.checks.count == openings)
+        }
+        try await eventually("it takes records") {
+            _ = try partition.append(Samples.record(4))
+            return true
+        }
+        #expect(disk.checks.count > openings)
+        await server.close()
     }
 
     /// Lets a log fail by a disk fault that can pass, then checks that no record is lost or
