@@ -8,10 +8,13 @@ internal import Synchronization
 /// Blocks callers while it is held.
 public final class Gate: Sendable {
     private let semaphore = DispatchSemaphore(value: 1)
-    private let callers = Mutex(0)
+    private let callers = Mutex((all: 0, waiting: 0))
 
     /// The number of callers so far, including blocked ones.
-    public var count: Int { callers.withLock { $0 } }
+    public var count: Int { callers.withLock { $0.all } }
+
+    /// Whether a caller is blocked; only meaningful while the gate is held.
+    public var isBlocking: Bool { callers.withLock { $0.waiting > 0 } }
 
     /// Blocks all callers until ``release()``; nothing may throw in between.
     public func hold() { semaphore.wait() }
@@ -26,8 +29,9 @@ public final class Gate: Sendable {
     }
 
     func pass() {
-        callers.withLock { $0 += 1 }
+        callers.withLock { $0 = ($0.all + 1, $0.waiting + 1) }
         semaphore.wait()
+        callers.withLock { $0.waiting -= 1 }
         semaphore.signal()
     }
 }

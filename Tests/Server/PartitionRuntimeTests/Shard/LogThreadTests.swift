@@ -147,12 +147,12 @@ struct LogThreadTests {
         let server = try TestServer(disk)
         try await server.open("logs", partitionCount: 1, settings: ["segment.bytes": "\(1 << 20)"])
         let partition = try server.partition(0)
-        let (syncs, openings) = (disk.syncs.count, disk.checks.count)
+        let openings = disk.checks.count
         try await disk.syncs.holding {
             for number in 0..<3 {
                 _ = try await partition.append(Samples.batch(number..<(number + 1), size: 300_000))
             }
-            try await eventually("the journal records the log's end") { disk.syncs.count > syncs }
+            try await eventually("the journal records the log's end") { disk.syncs.isBlocking }
             simulated.faults.open = .always
             await #expect(throws: Fault.self) {
                 _ = try await partition.append(Samples.batch(3..<4, size: 300_000))
