@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Server 1 coordinates, server 2 leads the partition, and the link between them is cut."""
 
+import contextlib
+import functools
 import json
 import subprocess
+import warnings
 
 import pytest
 
 from clients import Client, groups, groups_grpc
 from cluster import SECONDS, Cluster
-from kafka_wire import NONE, Wire
+from kafka_wire import NONE, Wire, metadata
 from peer_links import PeerLinks
 from prometheus import scrape
 from server import eventually
@@ -16,21 +19,42 @@ from share_wire import ACCEPT, Queue, first_deliveries
 from transaction_wire import GROUPS, Transactor, ends, lead, part
 
 COORDINATOR, LEADER, THIRD = 1, 2, 3
+ATTEMPTS_MAX = 3
 
 
-class Site:
-    """Topics and ids whose leaders and coordinators are at the two ends of the link."""
+class Site(contextlib.ExitStack):
+    """A cluster in which leaders and coordinators are at the two ends of the link."""
 
-    def __init__(self, cluster, links, queue):
-        self.cluster, self.links, self.queue = cluster, links, queue
+    def __init__(self, binary, folders):
+        super().__init__()
+        self.binary, self.folders = binary, folders
+
+    def start(self):
+        cluster = self.cluster = Cluster(self.binary, self.folders.mktemp("cluster"))
+        self.links = PeerLinks(cluster.servers)
+        self.callback(self.links.close)
+        self.callback(cluster.kill)
+        queue = self.queue = self.enter_context(Queue(cluster.start().servers.values()))
         self.coordinator, self.leader = cluster.servers[COORDINATOR], cluster.servers[LEADER]
         self.topic = cluster.create("orders")
         names = (f"payments-{number}" for number in range(1000))
         self.transactional_id = next(name for name in names if part(name) == part(queue.name))
         cluster.wait_until_in_sync(queue.name)
-        lead(cluster, GROUPS, part(queue.name), COORDINATOR)
-        for topic in (self.topic, queue.name):
-            lead(cluster, topic, 0, LEADER)
+        self.roles = [(GROUPS, part(queue.name), COORDINATOR), (self.topic, 0, LEADER),
+                      (queue.name, 0, LEADER)]
+        for role in self.roles:
+            lead(cluster, *role)
+        self.first_terms = self.terms()
+
+    def terms(self):
+        """The leader and the leader epoch of each role, at the server that should have the role."""
+        def term(topic, number, server):
+            with Wire(self.cluster.servers[server]) as wire:
+                partitions = wire.ask(metadata([topic])).topics[0].partitions
+            return [(row.leader_id, row.leader_epoch) for row in partitions
+                    if row.partition_index == number]
+
+        return [term(*role) for role in self.roles]
 
     def expect_status(self, message):
         """Waits until every server reports the link with this message, and no other error."""
@@ -53,23 +77,40 @@ class Site:
     def check_roles(self):
         """A role that has moved would make a test pass without a detour."""
         topics = self.cluster.metadata().topics
-        assert topics[GROUPS].partitions[part(self.queue.name)].leader == COORDINATOR
-        for name in (self.topic, self.queue.name):
-            assert topics[name].partitions[0].leader == LEADER
+        for topic, number, server in self.roles:
+            assert topics[topic].partitions[number].leader == server
 
 
 @pytest.fixture(scope="module")
 def site(binary, tmp_path_factory):
-    cluster = Cluster(binary, tmp_path_factory.mktemp("cluster"))
-    links = PeerLinks(cluster.servers)
-    try:
-        with Queue(cluster.start().servers.values()) as queue:
-            yield Site(cluster, links, queue)
-    finally:
-        cluster.kill()
-        links.close()
+    with Site(binary, tmp_path_factory) as site:
+        site.start()
+        yield site
 
 
+def needs_fixed_roles(test):
+    """Repeats a failed test on a new cluster, but only if one of the roles has had an election.
+
+    While the link is cut, each leader needs the third server for its majority. So a busy machine
+    that holds up one server for an election timeout rightly causes an election.
+    """
+    @functools.wraps(test)
+    def run(site, **arguments):
+        for _ in range(ATTEMPTS_MAX - 1):
+            try:
+                return test(site, **arguments)
+            except Exception as error:
+                if site.terms() == site.first_terms:
+                    raise
+                warnings.warn(f"repeating the test after an election: {error}", stacklevel=1)
+            site.close()
+            site.start()
+        return test(site, **arguments)
+
+    return run
+
+
+@needs_fixed_roles
 def test_transactions_end_across_the_link(site):
     with Wire(site.coordinator) as coordinator, Wire(site.leader) as leader:
         transactor = Transactor.started(coordinator, site.transactional_id)
@@ -87,6 +128,7 @@ def test_transactions_end_across_the_link(site):
     site.check_roles()
 
 
+@needs_fixed_roles
 def test_a_share_group_stores_its_state_across_the_link(site):
     site.cut()
     site.queue.produce(3)
@@ -99,6 +141,7 @@ def test_a_share_group_stores_its_state_across_the_link(site):
     site.check_roles()
 
 
+@needs_fixed_roles
 def test_grpc_requests_are_forwarded_across_the_link(site):
     site.cut()
     client = Client(site.coordinator.channel())
@@ -117,6 +160,7 @@ def test_grpc_requests_are_forwarded_across_the_link(site):
 
 
 @pytest.mark.parametrize("dialler, receiver", [(COORDINATOR, LEADER), (LEADER, COORDINATOR)])
+@needs_fixed_roles
 def test_a_firewall_in_one_direction_cuts_the_link_for_both_ends(site, dialler, receiver):
     def detour_count():
         return site.cluster.servers[receiver].log().count("the link to a running server is cut")
