@@ -292,7 +292,8 @@ class Kafka(Side):
                 "share.coordinator.state.topic.replication.factor": count,
                 "share.coordinator.state.topic.min.isr": 1,
                 "group.initial.rebalance.delay.ms": 0, "log.cleaner.backoff.ms": 100,
-                "log.cleaner.dedupe.buffer.size": 8 << 20, "log.initial.task.delay.ms": 0}
+                "log.cleaner.dedupe.buffer.size": 8 << 20, "log.initial.task.delay.ms": 0,
+                "log.retention.check.interval.ms": 1000}
 
     def start(self):
         self.restart()
