@@ -10,6 +10,9 @@ public protocol ForwardingFileSystem: FileSystem {
 extension ForwardingFileSystem {
     public var writtenFilesMax: Int { base.writtenFilesMax }
 
+    public func reserveDescriptors(in directory: String) throws(FileError) {
+        try base.reserveDescriptors(in: directory)
+    }
     public func createDirectory(_ path: String) throws(FileError) { try base.createDirectory(path) }
     public func list(_ directory: String) throws(FileError) -> [String] { try base.list(directory) }
     public func status(of path: String) throws(FileError) -> FileStatus? {
