@@ -32,6 +32,7 @@ extension ReplicaNode {
             guard
                 record.durable != replica.vouched || record.purge != replica.vouchedPurge
                     || record.pinnedIndex != replica.vouchedPin
+                    || record.durable.start < replica.askedStart
             else { continue }
             records.append((record, replica))
         }
@@ -44,9 +45,10 @@ extension ReplicaNode {
             return
         }
         for (record, replica) in records {
-            if record.durable.start < replica.vouched.start {
+            if record.durable.start < max(replica.vouched.start, replica.askedStart) {
                 replica.formerStart = (replica.journalStart, journalVersion)
             }
+            replica.askedStart = .zero
             (replica.vouched, replica.vouchedPurge) = (record.durable, record.purge)
             replica.vouchedPin = record.pinnedIndex
         }
@@ -69,7 +71,9 @@ extension ReplicaNode {
         guard replica.raft.durableIndex >= index else {
             return replica.isSyncing || scheduler.hasWork
         }
-        if !asked.contains(where: { $0.record.group == replica.group }) { ask(record(of: replica)) }
+        if !asked.contains(where: { $0.record.group == replica.group }) {
+            ask(recordToAsk(of: replica))
+        }
         return !journalIsFull
     }
 
@@ -100,7 +104,7 @@ extension ReplicaNode {
         if replica.vouchedPin > .zero {
             replica.vouchedPin = .zero
             replica.unpinVersion = nil
-            ask(record(of: replica))
+            ask(recordToAsk(of: replica))
         } else if asked.isEmpty {
             // Wait for no later records: on a slow disk, other replicas add some during each sync.
             let wanted = replica.unpinVersion ?? journalVersion
@@ -111,10 +115,17 @@ extension ReplicaNode {
         }
     }
 
+    /// Returns a replica's record for ``ask(_:of:version:)``, and notes that the journal may get its start.
+    func recordToAsk(of replica: Replica) -> HardStateRecord {
+        let record = record(of: replica)
+        replica.askedStart = max(replica.askedStart, record.durable.start)
+        return record
+    }
+
     /// Returns the journal record of a replica's current state.
     ///
     /// - Parameter pin: The last pinned entry, if it has changed.
-    func record(of replica: Replica, pinning pin: LogIndex? = nil) -> HardStateRecord {
+    private func record(of replica: Replica, pinning pin: LogIndex? = nil) -> HardStateRecord {
         var record = HardStateRecord(
             group: replica.group, incarnation: replica.id.incarnation,
             state: replica.raft.hardState,

@@ -434,7 +434,7 @@ public final class ReplicaNode {
             let read = EntryRead(replica: replica, request: request, reader: reader)
             if request.isCopy { copies.add(read) } else { outputs.append(.read(read)) }
         case .saveHardState(let state, let version):
-            var record = record(of: replica)
+            var record = recordToAsk(of: replica)
             record.state = state
             ask(record, of: replica, version: version)
         case .wrote: noteWritten(replica)

@@ -34,7 +34,7 @@ struct ArchiveSurvey {
 // archive until they have the records.
 extension Replica {
     /// The highest start that the journal may have after a crash.
-    var journalStart: Offset { max(vouched.start, formerStart?.offset ?? .zero) }
+    var journalStart: Offset { max(vouched.start, askedStart, formerStart?.offset ?? .zero) }
 
     /// The local start that holds after a crash too: recovery takes the journal's, if that is higher.
     var recordedLocalStart: Offset { max(log.localStart, journalStart) }

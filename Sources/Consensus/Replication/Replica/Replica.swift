@@ -94,6 +94,8 @@ public final class Replica {
     var vouched: DurableExtent
     /// The last of the entries after ``vouched`` that the journal records.
     var vouchedPin: LogIndex
+    /// The highest start in the records, such as votes, that were asked for after ``vouched``.
+    var askedStart = Offset.zero
     /// A higher start than that of ``vouched``, which counts until a version of the journal is synced.
     var formerStart: (offset: Offset, replacedIn: UInt64)?
     /// The version of the journal that must be synced before a leader may replace the pinned entries;

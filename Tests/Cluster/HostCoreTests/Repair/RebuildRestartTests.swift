@@ -21,7 +21,7 @@ struct RebuildRestartTests {
         journal change: (inout HardStateRecord) -> Void
     ) throws -> Bool {
         let cluster = try HostCluster()
-        var record = cluster[3].node.record(of: cluster.replica(3))
+        var record = cluster[3].node.recordToAsk(of: cluster.replica(3))
         change(&record)
         let (directory, spec) = cluster.stores[2]
         try spec.prepareReopening(in: directory, startingRebuild: true)

@@ -76,7 +76,7 @@ struct ArchiveEndingTests {
             }
             try download.finish()
             try #require(try harness.nodes[number]?.install(download, in: replica) == .installed)
-            harness.run(ticks: 1)
+            harness.settle()
         }
         try #require(!replica.log.hasEvictedRecords)
     }
@@ -135,6 +135,28 @@ struct ArchiveEndingTests {
         harness.stalled = []
         tick()
         #expect(try log(leader).mayEndArchive)
+    }
+
+    @Test("waits for the journal also if only a vote has the higher start")
+    mutating func vote() throws {
+        try fill()
+        // No time passes until the download has ended, so only the election writes to the journal.
+        let replica = try #require(harness.replica(follower))
+        harness.turn(follower) { $0.evict(before: replica.log.highWatermark, from: replica) }
+        harness.settle()
+        harness.perform(.transfer(to: harness.ids[other]), at: leader)
+        harness.settle()
+        let journal = try #require(harness.nodes[follower]).journal
+        try #require(journal.record(of: harness.group)?.durable.start ?? .zero > .zero)
+        try download(at: follower)
+        #expect(replica.hasOutdatedStart)
+        harness.stalled = [follower]
+        harness.run(ticks: 30)
+        #expect(replica.hasOutdatedStart, "a power cut would bring back the higher start")
+        harness.stalled = []
+        harness.run(ticks: 30)
+        #expect(!replica.hasOutdatedStart)
+        #expect(journal.record(of: harness.group)?.durable.start == .zero)
     }
 
     @Test("lets a follower that was down copy the downloaded entries") mutating func copy() throws {

@@ -228,7 +228,7 @@ struct ManyGroupsTests {
         #expect(fleet.network.allSatisfy { $0.messages.isEmpty })
         // The release of pinned entries asks for a record like this, which replaces the vote's.
         let replica = try #require(fleet.replica(0, group))
-        fleet.turn(0) { $0.ask($0.record(of: replica)) }
+        fleet.turn(0) { $0.ask($0.recordToAsk(of: replica)) }
         fleet.disks[0].faults.capacity = 1 << 40
         fleet.tick(0)
         fleet.sync(0)
