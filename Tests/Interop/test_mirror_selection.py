@@ -262,7 +262,14 @@ def test_a_forced_promotion_after_a_restart_skips_the_offsets_of_the_source(make
     row = target.wait_for(topic, "retrying")
     assert row["end"] < row["source_end"] == 200
     assert "copying" not in target.run("mirror", "status")
-    target.force(topic)
+
+    def is_promoted():
+        result = target.attempt("mirror", "promote", topic, "--force", "--yes")
+        # Until the servers have elected a controller, the command asks for another attempt.
+        assert result.returncode == 0 or "[CW-3006]" in result.stderr, result.stderr
+        return result.returncode == 0
+
+    eventually(is_promoted, SECONDS, "the promotion")
     assert target.write(topic, ["local"]) == [200]
 
 
