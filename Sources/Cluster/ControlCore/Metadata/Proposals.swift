@@ -372,9 +372,16 @@ package final class Proposals {
     /// The method is a read barrier, like Raft's ReadIndex. It needs no append, so it works on a
     /// full disk.
     package func catchUp(then completion: @escaping (Result<Void, Fault>) -> Void) {
-        context.call(context.view.controller ?? context.localServer, CommittedOffsetCall()) {
-            [self] result in
-            switch result {
+        let asked = context.view.controller ?? context.localServer
+        var response: Result<Offset, Fault>?
+        context.call(asked, CommittedOffsetCall()) { response = $0 }
+        // A hung controller never responds, so ask its successor as soon as there is one.
+        context.wait(atMost: Self.timeout) { [context] in
+            response != nil || context.view.controller ?? asked != asked
+        } then: { [self] hasEnded in
+            switch response {
+            case nil where hasEnded: catchUp(then: completion)
+            case nil: completion(.failure(Self.noController))
             case .success(let end):
                 metadata.awaitApplied(end, within: Self.timeout / 2, then: completion)
             case .failure(let fault) where fault.code == .invalidArgument:
