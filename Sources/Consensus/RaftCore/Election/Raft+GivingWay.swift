@@ -26,8 +26,14 @@ extension Raft {
         if let sample = leadership.followerLatency.sample, followersHaveMajority(for: sample) {
             leadership.followerLatency.endSample()
         }
-        guard !followersHaveMajority(for: lastIndex) else { return }
-        leadership.followerLatency.tick(lastIndex: lastIndex, ticksMax: 12 * settings.electionTicks)
+        if !followersHaveMajority(for: lastIndex) {
+            leadership.followerLatency.tick(
+                lastIndex: lastIndex, ticksMax: 12 * settings.electionTicks)
+        } else if durableIndex >= lastIndex {
+            // Syncs between two ticks are never timed, so no later result would replace that of a
+            // follower's outage. If the followers are still slow, the next entry shows it.
+            leadership.followerLatency = FollowerLatency()
+        }
     }
 
     /// Whether an entry is durable on a majority of the voters without the leader.

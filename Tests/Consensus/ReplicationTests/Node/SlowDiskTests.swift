@@ -77,6 +77,34 @@ struct SlowDiskTests {
         #expect(fleet.leaderlessCount == 0)
     }
 
+    /// Ticks all nodes, of which only the followers sync.
+    private func stallLeader(ticks: Int) {
+        for _ in 0..<ticks {
+            run([0, 1, 2], ticks: 1, syncing: false)
+            for number in 1...2 { fleet.sync(number) }
+        }
+    }
+
+    @Test("replace a leader whose disk hangs after an outage of a follower")
+    func hangAfterOutage() {
+        fleet.append("missed", to: group, at: 0)
+        run([0, 1], ticks: 100)
+        fleet.run(ticks: 30)
+        #expect(fleet.leaders(of: group) == [0])
+        fleet.append("hung", to: group, at: 0)
+        stallLeader(ticks: 30)
+        #expect(!fleet.leaders(of: group).contains(0))
+    }
+
+    @Test("keep a leader that needs several slow syncs for the first record after a pause")
+    func slowAfterPause() {
+        fleet.run(ticks: 30)
+        fleet.append("slow", to: group, at: 0)
+        run([0, 1, 2], ticks: 7, syncing: false)
+        stallLeader(ticks: 49)
+        #expect(fleet.leaders(of: group) == [0])
+    }
+
     @Test("grant no grace once the disks have been fast for a while")
     func recovered() {
         appendSlowly()
