@@ -37,12 +37,8 @@ struct DiskImage {
         guard shards.replica(of: .metadata) != nil,
             !shards.replicas.contains(where: { $0.raft.configuration.voters == [$0.id] })
         else { return true }
-        return state.topics.contains { topic in
-            topic.placements.enumerated().contains { number, placement in
-                placement.replicas.contains { $0.server == process.number }
-                    && (!placement.isSettled || placement.wanted.voters == [process.number])
-                    && shards.replica(of: RaftGroupID(topic: topic.id, partition: number)) == nil
-            }
+        return shards.placementsOfClosedReplicas(in: state).contains {
+            !$0.isSettled || $0.wanted.voters == [process.number]
         }
     }
 }

@@ -61,6 +61,7 @@ struct FileDamage {
         let image = image(of: process, rollsBackVotes: harms.contains(where: \.rollsBackVotes))
         // A crash hides the loss of entries that the journal does not know of yet.
         guard process.shards.isSynced, harmed.allSatisfy(isDispensable),
+            !isServerHarmed || areClosedReplicasDispensable(at: process),
             harms.first?.target == .disk || harmed.allSatisfy(process.shards.isVouched),
             !harmed.contains(where: { $0.group == .metadata }) || isReplaceable(process),
             !harms.contains(where: \.rollsBackVotes) || image != nil && mayForget(process)
@@ -165,8 +166,19 @@ struct FileDamage {
         let placement = state.placement(of: replica.group)
         return replica.raft.configuration.voters.count >= 3 && replica.raft.membersAreSettled
             && !replica.raft.hasFailed
-            && (placement.map { $0.isSettled && $0.wanted.voters.count >= 3 }
-                ?? (replica.group == .metadata))
+            && (placement.map(hasThreeVoters) ?? (replica.group == .metadata))
+    }
+
+    /// Whether the placements alone show that the groups go on without a server's closed replicas.
+    ///
+    /// The metadata log has no placement, so its replica must be open.
+    private func areClosedReplicasDispensable(at process: ServerProcess) -> Bool {
+        process.shards.replica(of: .metadata) != nil
+            && process.shards.placementsOfClosedReplicas(in: state).allSatisfy(hasThreeVoters)
+    }
+
+    private func hasThreeVoters(_ placement: Placement) -> Bool {
+        placement.isSettled && placement.wanted.voters.count >= 3
     }
 
     /// Whether the cluster would let an empty store take a server's place; topics stay as they are then.

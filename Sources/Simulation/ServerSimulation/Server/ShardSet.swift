@@ -64,6 +64,16 @@ final class ShardSet {
     /// The open replicas, sorted by group.
     var replicas: [Replica] { hosts.flatMap(\.node.sortedReplicas).sorted { $0.group < $1.group } }
 
+    /// The placements of the server's partitions whose replicas are closed, as after a failed sync.
+    func placementsOfClosedReplicas(in state: ClusterState) -> [Placement] {
+        state.topics.flatMap { topic in
+            topic.placements.enumerated().filter { number, placement in
+                placement.replicas.contains { $0.server == process.number }
+                    && replica(of: RaftGroupID(topic: topic.id, partition: number)) == nil
+            }.map(\.element)
+        }
+    }
+
     /// The reasons of the replicas that are known to be unsound.
     var failures: [String] { hosts.flatMap(\.repairs.failures).map(\.reason) }
 
