@@ -9,6 +9,10 @@ public struct RaftSettings: Sendable, Equatable {
     /// The ticks for which a known leader, or a leader's majority, may be silent beyond the election
     /// timeout; a transfer of leadership may take as much longer.
     package var graceTicks = 0
+    /// The syncs that an entry may wait for on a sound disk, including its own.
+    ///
+    /// The default allows for a running checkpoint of the log.
+    package var syncsInARow = 8
     /// The reluctance to lead, from 0 (none) to 3; a higher value lengthens the election timeout.
     ///
     /// Applies only to the first round of an election; after that all replicas are equal.

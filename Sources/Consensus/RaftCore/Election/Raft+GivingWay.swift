@@ -12,13 +12,11 @@ internal import Positions
 extension Raft {
     // MARK: A slow disk
 
-    /// The syncs that an entry may wait for on a sound disk: those of a running checkpoint, and its own.
-    private static let syncsInARow = 8
-
     /// Whether the followers have overtaken the leader's stalled disk, by more than a run of syncs at
     /// their speed would explain.
     var isSlowerThanFollowers: Bool {
-        stalledTicks >= settings.electionTicks + Self.syncsInARow * leadership.followerLatency.ticks
+        let syncTicks = settings.syncsInARow * leadership.followerLatency.ticks
+        return stalledTicks >= settings.electionTicks + syncTicks
             && followersHaveMajority(for: durableIndex.next)
     }
 

@@ -96,13 +96,15 @@ struct SlowDiskTests {
         #expect(!fleet.leaders(of: group).contains(0))
     }
 
-    @Test("keep a leader that needs several slow syncs for the first record after a pause")
+    @Test("keep a leader for eight slow syncs of the first record after a pause, and no longer")
     func slowAfterPause() {
         fleet.run(ticks: 30)
         fleet.append("slow", to: group, at: 0)
         run([0, 1, 2], ticks: 7, syncing: false)
-        stallLeader(ticks: 49)
+        stallLeader(ticks: 7 * 7)
         #expect(fleet.leaders(of: group) == [0])
+        stallLeader(ticks: 30)
+        #expect(!fleet.leaders(of: group).contains(0))
     }
 
     @Test("grant no grace once the disks have been fast for a while")

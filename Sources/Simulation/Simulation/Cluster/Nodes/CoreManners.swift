@@ -28,7 +28,8 @@ struct CoreManners {
     private var diskMovedAt = 0
     /// The leader's entries that its followers do not have on a majority, with the times of their appends.
     private var unacknowledged: [(index: LogIndex, time: Int)] = []
-    /// The longest time that the followers of this leader have needed for an entry.
+    /// The longest time that the followers have needed for an entry, since they and their leader last
+    /// had all entries.
     private var followerLatencyMax = 0
 
     init() {}
@@ -185,6 +186,9 @@ struct CoreManners {
             followerLatencyMax = max(followerLatencyMax, ticks - oldest.time)
         }
         unacknowledged = unacknowledged.filter { !followersHave($0.index, followers) }
+        if raft.durableIndex >= raft.lastIndex, followersHave(raft.lastIndex, followers) {
+            followerLatencyMax = 0
+        }
         let stall = ticks - diskMovedAt
         guard stall > limit + 3 * followerLatencyMax,
             followersHave(raft.durableIndex.next, followers)

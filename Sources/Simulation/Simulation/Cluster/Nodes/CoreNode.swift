@@ -65,7 +65,10 @@ struct CoreNode: SimulatedNode {
 
     init(_ setup: NodeSetup) {
         id = setup.id
-        settings = setup.settings
+        var settings = setup.settings
+        // The disk of this node writes no checkpoints.
+        settings.syncsInARow = 3
+        self.settings = settings
         isTraced = setup.isTraced
         disk = CoreDisk(members: setup.members)
         random = SplitMix64(seed: setup.seed)
