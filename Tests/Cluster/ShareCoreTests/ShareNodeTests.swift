@@ -31,6 +31,15 @@ struct ShareNodeTests {
         #expect(server.coordinator.state?.sequence == before + 2)
     }
 
+    @Test(
+        "a first delivery does not wait for searches of logs", arguments: ["earliest", "latest"])
+    func slowSearches(start: String) throws {
+        let server = try ShareServer(records: 2, settings: [.shareStart: start])
+        server.holdsSearches = true
+        // The stored state starts at offset 0, whatever the setting.
+        #expect(server.fetch(2).offsets == [0, 1])
+    }
+
     @Test("an acknowledgement fails if the write to the share coordinator times out")
     func timeout() throws {
         let server = try ShareServer(records: 1)

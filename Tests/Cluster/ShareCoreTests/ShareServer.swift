@@ -69,6 +69,7 @@ final class ShareServer: ShareHost {
     var isDeposed = false
     var holdsCalls = false
     var holdsLetters = false
+    var holdsSearches = false
     var letterFault: Fault?
     var letterSizeMax = 1 << 20
     /// The number of further completions that the server will run; a test lowers it to simulate a
@@ -238,7 +239,10 @@ final class ShareServer: ShareHost {
         in partition: GroupPartition,
         _ query: @escaping @Sendable (UnifiedLog, Int) throws(UnifiedLogError) -> Offset,
         then completion: @escaping Completion<Offset>
-    ) { later(completion) { try query(self.whole, 1 << 20) } }
+    ) {
+        later(completion) { try query(self.whole, 1 << 20) }
+        if holdsSearches { held.append(steps.removeLast()) }
+    }
 
     func callCoordinator(
         _ call: ShareStateCall, then completion: @escaping Completion<ShareStateRequest.Answer>

@@ -394,7 +394,7 @@ final class SharePartitionLeader {
     /// The next offsets that a session may read and acquire; `nil` if none are deliverable now.
     var nextDeliverableRange: SharePartition.DeliverableRange? {
         guard mayBeginRead, let isolation = records?.settings.isolation else { return nil }
-        let end = isolation == .committed ? log.lastStableOffset : log.bounds.upperBound
+        let end = log.end(for: isolation)
         return records?.nextDeliverableRange(before: end.rawValue, inFlightLimit: inFlightLimit)
     }
 

@@ -16,7 +16,8 @@ internal import Records
 /// ```
 ///
 /// The metadata comes first: with stale settings, a leader would start at a wrong offset or drop
-/// dead letters.
+/// dead letters. A search of a log may wait behind slow searches for other partitions, so the loader
+/// searches only for offsets that ``LeaderLogState`` lacks.
 struct ShareStateLoader {
     /// A share partition's stored state, and the offset up to which that state is valid.
     struct LoadedState {
@@ -31,7 +32,7 @@ struct ShareStateLoader {
 
     func run(then completion: @escaping Completion<LoadedState>) {
         Steps(context.host.catchUpWithMetadata)
-            .then { _, next in findStartOffset(then: next) }
+            .then { _, next throws(Fault) in try findStartOffset(then: next) }
             .then(load)
             .then(findTruncationOffset)
             .run(then: completion)
@@ -39,23 +40,23 @@ struct ShareStateLoader {
 
     /// Finds the share partition's initial offset, which is used only if the coordinator has no
     /// stored state.
-    private func findStartOffset(then completion: @escaping Completion<Offset>) {
+    private func findStartOffset(then completion: @escaping Completion<Offset>) throws(Fault) {
         context.refreshSettings()
         let settings = context.settings(of: key.group)
-        let now = context.host.time.wallTime
-        context.host.findOffset(
-            in: key.partition,
-            { snapshot, sizeMax throws(UnifiedLogError) in
-                let log = snapshot.limited(to: settings.isolation)
-                switch settings.start {
-                case .latest: return log.highWatermark
-                case .earliest: return log.logStartOffset
-                case .age(let age):
-                    let first = try log.firstRecord(
-                        atOrAfter: now.advanced(by: -age), inflatedSizeMax: sizeMax)
+        let log = try context.host.logState(of: key.partition)
+        switch settings.start {
+        case .latest: completion(.success(log.end(for: settings.isolation)))
+        case .earliest: completion(.success(log.bounds.lowerBound))
+        case .age(let age):
+            let time = context.host.time.wallTime.advanced(by: -age)
+            context.host.findOffset(
+                in: key.partition,
+                { snapshot, sizeMax throws(UnifiedLogError) in
+                    let log = snapshot.limited(to: settings.isolation)
+                    let first = try log.firstRecord(atOrAfter: time, inflatedSizeMax: sizeMax)
                     return first?.offset ?? log.highWatermark
-                }
-            }, then: completion)
+                }, then: completion)
+        }
     }
 
     /// Loads the share partition's state from the coordinator.
@@ -76,20 +77,19 @@ struct ShareStateLoader {
         _ answer: ShareStateRequest.Answer, then completion: @escaping Completion<LoadedState>
     ) throws(Fault) {
         guard let state = answer.state else { throw fault(for: answer.error) }
+        let finish: Completion<Offset> = { found in
+            completion(found.map { LoadedState(state: state, truncationOffset: $0.rawValue) })
+        }
+        let log = try context.host.logState(of: key.partition)
         // An offset of a mirror always has the source's record, even if it is not copied yet.
-        guard try !context.host.logState(of: key.partition).isMirror else {
-            return completion(.success(LoadedState(state: state, truncationOffset: state.end)))
+        guard !log.isMirror else { return finish(.success(Offset(state.end))) }
+        guard let stored = state.term, stored < term else {
+            return finish(.success(log.bounds.upperBound))
         }
         context.host.findOffset(
             in: key.partition,
-            { [term] log, _ throws(UnifiedLogError) in
-                guard let stored = state.term, stored < term else { return log.highWatermark }
-                return try log.endOffset(ofTerm: stored).offset
-            },
-            then: { found in
-                completion(found.map { LoadedState(state: state, truncationOffset: $0.rawValue) })
-            }
-        )
+            { log, _ throws(UnifiedLogError) in try log.endOffset(ofTerm: stored).offset },
+            then: finish)
     }
 
     private func fault(for error: GroupError?) -> Fault {

@@ -77,6 +77,11 @@ package struct LeaderLogState: Sendable {
         self.lastStableOffset = lastStableOffset
         self.isMirror = isMirror
     }
+
+    /// Returns the offset at which reads end.
+    func end(for isolation: Isolation) -> Offset {
+        isolation == .committed ? lastStableOffset : bounds.upperBound
+    }
 }
 
 /// A read of whole batches for a share consumer.
